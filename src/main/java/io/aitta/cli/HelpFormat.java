@@ -4,6 +4,7 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor.JavaType;
+import io.aitta.cli.cluster.DerivedCommand;
 import io.aitta.cli.command.JsonResponse;
 import io.aitta.proto.v1.AdminProto;
 import java.util.LinkedHashMap;
@@ -66,9 +67,20 @@ final class HelpFormat {
 
     private static String json(Help help) {
         String notes = help.commandSpec().usageMessage().footerHeading().strip();
-        JsonResponse response = help.commandSpec().userObject().getClass().getAnnotation(JsonResponse.class);
-        String text = (response == null ? "" : schema(help, response)) + (notes.isEmpty() ? "" : wrap(notes) + "\n");
+        List<String> responses = responses(help.commandSpec().userObject());
+        String text =
+                (responses.isEmpty() ? "" : schema(help, responses)) + (notes.isEmpty() ? "" : wrap(notes) + "\n");
         return text.isEmpty() ? "" : "\n" + text;
+    }
+
+    private static List<String> responses(Object command) {
+        if (command instanceof DerivedCommand derived) {
+            return List.of(derived.responseType());
+        }
+        return Stream.ofNullable(command.getClass().getAnnotation(JsonResponse.class))
+                .flatMap(response -> Stream.of(response.value()))
+                .map(Class::getSimpleName)
+                .toList();
     }
 
     /** Breaks long lines after a comma or at a space. picocli would split a list of JSON fields within a name. */
@@ -78,9 +90,7 @@ final class HelpFormat {
     }
 
     /** Lists the fields of the responses and of the types in them, from admin.proto, so the list cannot go stale. */
-    private static String schema(Help help, JsonResponse response) {
-        List<String> names =
-                Stream.of(response.value()).map(Class::getSimpleName).toList();
+    private static String schema(Help help, List<String> names) {
         var types = new LinkedHashMap<String, String>();
         names.forEach(name -> collect(AdminProto.getDescriptor().findMessageTypeByName(name), types));
         int longest = types.keySet().stream().mapToInt(String::length).max().orElseThrow();

@@ -1,6 +1,7 @@
 package io.aitta.cli;
 
 import io.aitta.cli.cluster.ClusterCommands;
+import io.aitta.cli.cluster.DerivedCommand;
 import io.aitta.cli.keys.KeyCommands;
 import io.aitta.cli.node.ServeCommand;
 import java.util.LinkedHashMap;
@@ -29,7 +30,7 @@ final class Subcommands {
      */
     record Alias(String name, Class<?> command, String path, List<String> options) {
         private CommandLine commandLine() {
-            var alias = new CommandLine(command);
+            var alias = modelOf(command);
             CommandSpec spec = alias.getCommandSpec().name(name).preprocessor((arguments, self, argument, info) -> {
                 options.forEach(arguments::push);
                 return false;
@@ -75,13 +76,23 @@ final class Subcommands {
     /** Adds the subcommand that the words name; all of them if there is none, for the help or an error message. */
     static void addTo(CommandLine root, boolean prompt, String... words) {
         var available = new LinkedHashMap<String, Supplier<Object>>();
-        GROUPS.forEach(group -> group.commands().forEach(command -> available.put(nameOf(command), () -> command)));
+        GROUPS.forEach(
+                group -> group.commands().forEach(command -> available.put(nameOf(command), () -> modelOf(command))));
         ALIASES.forEach(alias -> available.put(alias.name(), alias::commandLine));
         available.keySet().removeAll(prompt ? NOT_AT_A_PROMPT : ONLY_AT_A_PROMPT);
         firstOperand(root.getCommandSpec(), words)
                 .filter(name -> available.containsKey(name) && !NEED_ALL.contains(name))
                 .ifPresent(name -> available.keySet().retainAll(Set.of(name)));
         available.forEach((name, command) -> root.addSubcommand(name, command.get()));
+    }
+
+    private static CommandLine modelOf(Class<?> command) {
+        var model = new CommandLine(command);
+        // The commands on keys start without the descriptor of admin.proto.
+        if (command.getPackage().equals(ClusterCommands.class.getPackage())) {
+            DerivedCommand.addTo(model);
+        }
+        return model;
     }
 
     static String nameOf(Class<?> command) {

@@ -6,8 +6,7 @@ import io.aitta.orchestrator.MetaStore.Written;
 import io.aitta.orchestrator.Orchestrator.Phase;
 import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
-import io.aitta.proto.v1.TableOptions;
-import io.aitta.topology.AdminCommand;
+import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
@@ -17,7 +16,6 @@ import io.aitta.topology.rules.Decision;
 import io.aitta.topology.rules.TopologyState;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
@@ -145,11 +143,11 @@ final class LoadingOrchestrator extends Phase {
         }
         List<NodeInfo> nodes = shared.hellos.values().stream().map(Hello::node).toList();
         int partitions = shared.settings.firstTablePartitions();
-        var firstTable = new AdminCommand.CreateTable(
-                FIRST_TABLE,
-                partitions == 1 ? OptionalInt.empty() : OptionalInt.of(partitions),
-                OptionalInt.empty(),
-                TableOptions.getDefaultInstance());
+        var firstTable = CreateTableRequest.newBuilder()
+                .setName(FIRST_TABLE)
+                .setPartitions(partitions)
+                .setSinglePartition(partitions == 1)
+                .build();
         var command = new TopologyCommand.BootstrapCluster(
                 cluster.clusterId(),
                 nodes,

@@ -1,14 +1,15 @@
 package io.aitta.orchestrator;
 
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.OrchestratorMessage.Change;
 import io.aitta.orchestrator.OrchestratorMessage.RequestInfo;
 import io.aitta.proto.record.v1.EpochRecord;
+import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
@@ -72,7 +73,7 @@ public final class OrchestratorClient {
      * table when its partitions have primaries; at the latest a little before the deadline. Moves that follow from the
      * command run in the background.
      */
-    public CompletionStage<OrchestratorReply> submit(AdminCommand command, long deadlineNanos) {
+    public CompletionStage<OrchestratorReply> submit(Message command, long deadlineNanos) {
         long millisLeft = millisTo(deadlineNanos);
         if (millisLeft <= 0) {
             return CompletableFuture.completedFuture(new OrchestratorReply.Rejected(
@@ -169,7 +170,7 @@ public final class OrchestratorClient {
     }
 
     private CompletionStage<OrchestratorReply> awaitTopology(
-            AdminCommand command, OrchestratorReply reply, long responseDeadline) {
+            Message command, OrchestratorReply reply, long responseDeadline) {
         if (!(reply instanceof OrchestratorReply.Done done)) {
             return CompletableFuture.completedFuture(reply);
         }
@@ -183,9 +184,9 @@ public final class OrchestratorClient {
     }
 
     /** Whether a new table was dropped again, and perhaps replaced by another one with its name. */
-    private static boolean isGone(AdminCommand command, Epoch created, Topology topology) {
-        return command instanceof AdminCommand.CreateTable create
-                && topology.table(create.name())
+    private static boolean isGone(Message command, Epoch created, Topology topology) {
+        return command instanceof CreateTableRequest create
+                && topology.table(create.getName())
                         .filter(table -> !table.createdEpoch().isNewerThan(created))
                         .isEmpty();
     }
@@ -194,13 +195,13 @@ public final class OrchestratorClient {
      * The number of partitions of a new table that have no primary yet; 0 for other commands. While the topology does
      * not show the table, it is the number in the command, or 1 if there is none.
      */
-    private static int partitionsNotReady(AdminCommand command, Epoch created, Topology topology) {
-        if (!(command instanceof AdminCommand.CreateTable create)) {
+    private static int partitionsNotReady(Message command, Epoch created, Topology topology) {
+        if (!(command instanceof CreateTableRequest create)) {
             return 0;
         }
         return isGone(command, created, topology)
-                ? create.partitions().orElse(1)
-                : (int) topology.partitionsOf(create.name()).stream()
+                ? Math.max(1, create.getPartitions())
+                : (int) topology.partitionsOf(create.getName()).stream()
                         .filter(partition -> partition.primary().isEmpty())
                         .count();
     }

@@ -1,12 +1,9 @@
 package io.aitta.orchestrator;
 
-import com.fasterxml.jackson.annotation.JsonSubTypes;
-import com.fasterxml.jackson.annotation.JsonSubTypes.Type;
-import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.config.CborMessage;
 import io.aitta.partition.replica.Declined;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.PrimaryReport;
@@ -27,31 +24,12 @@ public sealed interface OrchestratorMessage {
     record Hello(NodeInfo node, String member, Optional<KnownCluster> known, ActorRef<RegistrarMessage> replyTo)
             implements OrchestratorMessage, CborMessage {}
 
-    /** A change request. The response is an {@link OrchestratorReply}. */
-    record Change(
-            @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
-                    @JsonSubTypes({
-                        @Type(AdminCommand.CreateTable.class),
-                        @Type(AdminCommand.AlterTable.class),
-                        @Type(AdminCommand.SplitTable.class),
-                        @Type(AdminCommand.DropTable.class),
-                        @Type(AdminCommand.SetNodeWeight.class),
-                        @Type(AdminCommand.SetNodeZone.class),
-                        @Type(AdminCommand.DrainNode.class),
-                        @Type(AdminCommand.UndrainNode.class),
-                        @Type(AdminCommand.RemoveNode.class),
-                        @Type(AdminCommand.SetReplicas.class),
-                        @Type(AdminCommand.SetLearners.class),
-                        @Type(AdminCommand.MoveReplica.class),
-                        @Type(AdminCommand.CancelMove.class),
-                        @Type(AdminCommand.PreferPrimary.class),
-                        @Type(AdminCommand.Rebalance.class),
-                        @Type(AdminCommand.PauseBalancing.class),
-                        @Type(AdminCommand.RecoverPartition.class)
-                    })
-                    AdminCommand command,
-            RequestInfo request)
-            implements OrchestratorMessage, CborMessage {}
+    /**
+     * A change request. The response is an {@link OrchestratorReply}.
+     *
+     * @param command as in {@link io.aitta.topology.TopologyCommand.ByAdmin}
+     */
+    record Change(Message command, RequestInfo request) implements OrchestratorMessage, CborMessage {}
 
     /**
      * The sender of a request for a change.

@@ -1,12 +1,14 @@
 package io.aitta.orchestrator;
 
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.ChangeQueue.Waiting;
 import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.orchestrator.OrchestratorMessage.FormerReplicaGone;
 import io.aitta.partition.agent.NodeAgentClient;
-import io.aitta.topology.AdminCommand;
+import io.aitta.proto.v1.AddReplicaRequest;
+import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
 import java.time.Duration;
@@ -40,17 +42,23 @@ final class ReplicaRemovalBarrier {
      * command can continue or its deadline has passed.
      */
     boolean delays(Waiting waiting, Topology topology) {
-        if (gone.remove(waiting.requestId())
-                || !(waiting.change().command() instanceof AdminCommand.MoveReplica move)) {
+        if (gone.remove(waiting.requestId())) {
             return false;
         }
-        Optional<PartitionInfo> partition = topology.partition(move.table(), move.partition());
-        boolean isNew = partition.isPresent()
-                && move.to().isPresent()
-                && !partition.get().isHeldBy(move.to().get());
+        Message command = waiting.change().command();
+        if (command instanceof MigrateRequest move) {
+            return delays(waiting, topology.partition(move.getTable(), move.getPartition()), new NodeId(move.getTo()));
+        }
+        return command instanceof AddReplicaRequest add
+                && delays(waiting, topology.partition(add.getTable(), add.getPartition()), new NodeId(add.getNode()));
+    }
+
+    /** @param to well-formed, because the node that got the request has checked its fields */
+    private boolean delays(Waiting waiting, Optional<PartitionInfo> partition, NodeId to) {
+        boolean isNew = partition.isPresent() && !partition.get().isHeldBy(to);
         if (isNew) {
             shared.context.pipeToSelf(
-                    awaitGone(move.to().get(), partition.get().id(), waiting),
+                    awaitGone(to, partition.get().id(), waiting),
                     (isGone, failure) -> new FormerReplicaGone(waiting, failure == null && isGone));
         }
         return isNew;

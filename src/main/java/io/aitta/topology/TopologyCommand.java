@@ -1,7 +1,10 @@
 package io.aitta.topology;
 
+import com.google.protobuf.Message;
+import com.google.protobuf.TextFormat;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.CreateTableRequest;
 import java.util.List;
 import java.util.Set;
 
@@ -21,22 +24,28 @@ public sealed interface TopologyCommand {
             List<NodeInfo> nodes,
             List<NodeId> metaMembers,
             int metaReplicas,
-            AdminCommand.CreateTable firstTable,
+            CreateTableRequest firstTable,
             int defaultReplicas)
             implements TopologyCommand {}
 
     /**
      * An admin command, with the context in which it is decided.
      *
+     * @param command a request of the Admin service that has a rule in {@code AdminRules}
      * @param up nodes that can be reached now; only they get new replicas
      * @param defaultReplicas for a new table
      * @param nowMillis since 1970
      */
-    record ByAdmin(AdminCommand command, Set<NodeId> up, int defaultReplicas, long nowMillis)
-            implements TopologyCommand {
+    record ByAdmin(Message command, Set<NodeId> up, int defaultReplicas, long nowMillis) implements TopologyCommand {
         /** A command that depends neither on the defaults nor on the time. */
-        public ByAdmin(AdminCommand command, Set<NodeId> up) {
+        public ByAdmin(Message command, Set<NodeId> up) {
             this(command, up, 1, 0);
+        }
+
+        /** In one line, for the log. */
+        @Override
+        public String toString() {
+            return command.getDescriptorForType().getName() + "{" + TextFormat.shortDebugString(command) + "}";
         }
     }
 

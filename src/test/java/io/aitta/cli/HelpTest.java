@@ -6,11 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.command.ShellWords;
+import io.aitta.proto.v1.AdminProto;
+import io.aitta.proto.v1.OptionsProto;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -81,6 +84,28 @@ class HelpTest {
                 assertThatCode(() -> fresh.parseArgs(words.toArray(String[]::new)))
                         .as(line)
                         .doesNotThrowAnyException();
+            }
+        }
+    }
+
+    /** A mistake in the template would otherwise show only after the cluster has made the change. */
+    @Test
+    void everySubcommandOfAdminProtoExistsAndPrintsOnlyFieldsOfItsMessages() {
+        var names = commands()
+                .map(command -> command.getCommandSpec().qualifiedName())
+                .toList();
+        for (var method : AdminProto.getDescriptor().getServices().get(0).getMethods()) {
+            var fields = Stream.of(method.getInputType(), method.getOutputType())
+                    .flatMap(type -> type.getFields().stream())
+                    .map(field -> "{" + field.getName() + "}")
+                    .toList();
+            for (var command : method.getOptions().getExtension(OptionsProto.subcommand)) {
+                assertThat(names).contains("aitta " + command.getName());
+                assertThat(Pattern.compile("\\{.*?}")
+                                .matcher(command.getPrints())
+                                .results()
+                                .map(MatchResult::group))
+                        .isSubsetOf(fields);
             }
         }
     }

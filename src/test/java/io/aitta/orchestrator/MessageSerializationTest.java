@@ -9,12 +9,12 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Primary;
 import io.aitta.topology.TopologyCommand.PrimaryReport;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.SeedElection;
+import io.aitta.topology.rules.AdminRequests;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -46,11 +46,10 @@ class MessageSerializationTest {
         survives(new OrchestratorMessage.Hello(node, "a", Optional.of(cluster()), registrar));
         survives(new OrchestratorMessage.Hello(node, "a", Optional.empty(), registrar));
         survives(new OrchestratorMessage.Change(
-                new AdminCommand.CreateTable(
-                        "t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.getDefaultInstance()),
+                AdminRequests.createTable("t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.getDefaultInstance()),
                 requester));
         survives(new OrchestratorMessage.Change(
-                new AdminCommand.AlterTable(
+                AdminRequests.alterTable(
                         "t",
                         TableOptions.newBuilder()
                                 .setDefaultTimeToLiveMillis(5)
@@ -58,13 +57,13 @@ class MessageSerializationTest {
                                 .build()),
                 requester));
         survives(new OrchestratorMessage.Change(
-                new AdminCommand.CreateTable(
+                AdminRequests.createTable(
                         "t", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance()),
                 requester));
-        survives(new OrchestratorMessage.Change(new AdminCommand.DropTable("t"), requester));
+        survives(new OrchestratorMessage.Change(AdminRequests.dropTable("t"), requester));
         survives(new OrchestratorMessage.ReportPrimaries(
                 List.of(new PrimaryReport(new PartitionId("t", 1, 2), new Primary(new Term(3), new NodeId("n1"))))));
-        survives(new OrchestratorMessage.Change(new AdminCommand.SplitTable("t", OptionalInt.of(8)), requester));
+        survives(new OrchestratorMessage.Change(AdminRequests.splitTable("t", OptionalInt.of(8)), requester));
         survives(new OrchestratorMessage.Stop());
     }
 

@@ -7,11 +7,11 @@ import io.aitta.orchestrator.OrchestratorMessage.Change;
 import io.aitta.orchestrator.OrchestratorReply.Done;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Primary;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
+import io.aitta.topology.rules.AdminRequests;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -59,8 +59,8 @@ class OrchestratorClientTest {
 
     /** Submits the command to create the table. The orchestrator replies at once that it is in epoch 2. */
     private CompletableFuture<OrchestratorReply> create(Duration limit) {
-        var command = new AdminCommand.CreateTable(
-                "t", OptionalInt.of(3), OptionalInt.of(1), TableOptions.getDefaultInstance());
+        var command =
+                AdminRequests.createTable("t", OptionalInt.of(3), OptionalInt.of(1), TableOptions.getDefaultInstance());
         var created =
                 client.submit(command, System.nanoTime() + limit.toNanos()).toCompletableFuture();
         orchestrator.expectMessageClass(Change.class).request().replyTo().tell(new Done(2, 0));

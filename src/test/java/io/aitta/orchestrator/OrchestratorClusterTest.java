@@ -16,13 +16,13 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.rules.AdminRequests;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -80,7 +80,7 @@ class OrchestratorClusterTest {
         assertThat(n2.view.current()).isEqualTo(n1.view.current());
 
         var created = n2.client.submit(
-                new AdminCommand.CreateTable("users", OptionalInt.of(4), DEFAULT, TableOptions.getDefaultInstance()),
+                AdminRequests.createTable("users", OptionalInt.of(4), DEFAULT, TableOptions.getDefaultInstance()),
                 deadline());
         await(() -> assertThat(n2.view.current().table("users")).isPresent());
         for (var partition : n2.view.current().partitionsOf("users")) {
@@ -90,7 +90,7 @@ class OrchestratorClusterTest {
         await(() -> assertThat(n1.view.current().partitionsOf("users"))
                 .allMatch(partition -> partition.primary().isPresent()));
         assertThat(get(n1.client.submit(
-                        new AdminCommand.CreateTable(
+                        AdminRequests.createTable(
                                 "users", OptionalInt.of(4), DEFAULT, TableOptions.getDefaultInstance()),
                         deadline())))
                 .isInstanceOfSatisfying(OrchestratorReply.Rejected.class, rejected -> assertThat(rejected.reason())
@@ -141,7 +141,7 @@ class OrchestratorClusterTest {
                 .contains(new Primary(new Term(1), partition.preferredPrimary())));
         // Epochs cannot be counted, because either orchestrator may also begin to move replicas to the new nodes.
         long before = n3.view.current().epoch().value();
-        assertThat(get(n2.client.submit(new AdminCommand.DropTable("default"), deadline())))
+        assertThat(get(n2.client.submit(AdminRequests.dropTable("default"), deadline())))
                 .isInstanceOfSatisfying(OrchestratorReply.Done.class, done -> assertThat(done.epoch())
                         .isGreaterThan(before));
         await(() -> assertThat(n3.view.current().table("default")).isEmpty());
@@ -162,7 +162,7 @@ class OrchestratorClusterTest {
         await(() -> assertThat(n2.health.members()).hasSize(3).allMatch(ClusterHealth.Member::joined));
         int writes = meta.writes();
         meta.nextWrites(FakeMeta.Fate.HELD);
-        var command = new AdminCommand.SetNodeWeight(new NodeId("n3"), 7);
+        var command = AdminRequests.setNodeWeight(new NodeId("n3"), 7);
         var response = n2.client.submit(command, System.nanoTime() + TimeUnit.SECONDS.toNanos(60));
         await(() -> assertThat(meta.writes()).isGreaterThan(writes));
         n1.stop();
@@ -194,7 +194,7 @@ class OrchestratorClusterTest {
         for (int i = 0; i < 50; i++) {
             Epoch next = n1.view.current().epoch().next();
             long begun = System.nanoTime();
-            n3.client.submit(new AdminCommand.SetNodeWeight(new NodeId("n1"), 10 + i), deadline());
+            n3.client.submit(AdminRequests.setNodeWeight(new NodeId("n1"), 10 + i), deadline());
             for (TestNode node : nodes) {
                 node.view.first(topology -> !next.isNewerThan(topology.epoch())).get(20, TimeUnit.SECONDS);
             }
@@ -237,7 +237,7 @@ class OrchestratorClusterTest {
         TestNode first = start("n1", 1);
         join(first);
         await(() -> assertThat(first.view.current().epoch()).isEqualTo(new Epoch(1)));
-        get(first.client.submit(new AdminCommand.DropTable("default"), deadline()));
+        get(first.client.submit(AdminRequests.dropTable("default"), deadline()));
         await(() -> assertThat(first.clusterFile.cachedTopology().map(Topology::epoch))
                 .contains(new Epoch(2)));
         first.stop();
@@ -248,8 +248,7 @@ class OrchestratorClusterTest {
         join(again);
         meta.setDown(false);
         assertThat(get(again.client.submit(
-                        new AdminCommand.CreateTable(
-                                "t", OptionalInt.of(1), DEFAULT, TableOptions.getDefaultInstance()),
+                        AdminRequests.createTable("t", OptionalInt.of(1), DEFAULT, TableOptions.getDefaultInstance()),
                         System.nanoTime() + TimeUnit.SECONDS.toNanos(6))))
                 .isEqualTo(new OrchestratorReply.Done(3, 1));
         await(() -> assertThat(again.welcomes).last().satisfies(known -> {

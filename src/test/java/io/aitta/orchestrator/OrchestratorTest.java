@@ -2,6 +2,7 @@ package io.aitta.orchestrator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth.NodeState;
@@ -20,7 +21,6 @@ import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -34,6 +34,7 @@ import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.Reconciler;
 import io.aitta.topology.reconciler.ReplicaCommand;
 import io.aitta.topology.reconciler.SplitSettings;
+import io.aitta.topology.rules.AdminRequests;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
@@ -531,12 +532,12 @@ class OrchestratorTest {
     @Test
     void anAdminCommandIsWrittenToTheTopologyOrRejectedIfInvalid() {
         var orchestrator = bootstrapped();
-        orchestrator.tell(submit(new AdminCommand.SetNodeWeight(new NodeId("n1"), 7)));
+        orchestrator.tell(submit(AdminRequests.setNodeWeight(new NodeId("n1"), 7)));
         assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
         assertThat(current().node(new NodeId("n1")).orElseThrow().weight()).isEqualTo(7);
-        orchestrator.tell(submit(new AdminCommand.SetNodeWeight(new NodeId("n9"), 7)));
+        orchestrator.tell(submit(AdminRequests.setNodeWeight(new NodeId("n9"), 7)));
         assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
-        orchestrator.tell(submit(new AdminCommand.PreferPrimary("default", 99, new NodeId("n1"))));
+        orchestrator.tell(submit(AdminRequests.preferPrimary("default", 99, new NodeId("n1"))));
         assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
         assertThat(current().epoch()).isEqualTo(new Epoch(2));
     }
@@ -550,7 +551,7 @@ class OrchestratorTest {
         awaitEpoch(2);
         var partition = current().partition("default", 0).orElseThrow().id();
         agents.leftovers.add(partition);
-        var toN2 = new AdminCommand.MoveReplica(
+        var toN2 = AdminRequests.moveReplica(
                 "default", 0, Optional.empty(), Optional.of(new NodeId("n2")), false, OptionalLong.empty());
         orchestrator.tell(new Change(toN2, requestInfo(500)));
         var late = requester.expectMessageClass(Rejected.class);
@@ -559,7 +560,7 @@ class OrchestratorTest {
 
         orchestrator.tell(submit(toN2));
         requester.expectNoMessage(Duration.ofMillis(200));
-        orchestrator.tell(submit(new AdminCommand.SetNodeWeight(new NodeId("n1"), 7)));
+        orchestrator.tell(submit(AdminRequests.setNodeWeight(new NodeId("n1"), 7)));
         assertThat(requester.expectMessageClass(Done.class))
                 .as("others continue")
                 .isEqualTo(new Done(3, 0));
@@ -576,7 +577,7 @@ class OrchestratorTest {
         nextWelcomeOf(cluster());
         awaitEpoch(2);
         health.without(FakeHealth.addressOf("n2"));
-        orchestrator.tell(submit(new AdminCommand.RemoveNode(new NodeId("n2"), false)));
+        orchestrator.tell(submit(AdminRequests.removeNode(new NodeId("n2"), false)));
         requester.expectMessageClass(Done.class);
         assertThat(current().node(new NodeId("n2"))).isEmpty();
         come(orchestrator, "n2", cluster());
@@ -613,10 +614,10 @@ class OrchestratorTest {
             List<TopologyCommand> writes = topology.epoch().value() > 1
                     ? List.of()
                     : List.of(
-                            new TopologyCommand.ByAdmin(new AdminCommand.SetNodeWeight(new NodeId("n1"), 5), Set.of()),
-                            new TopologyCommand.ByAdmin(new AdminCommand.SetNodeWeight(new NodeId("n9"), 5), Set.of()),
+                            new TopologyCommand.ByAdmin(AdminRequests.setNodeWeight(new NodeId("n1"), 5), Set.of()),
+                            new TopologyCommand.ByAdmin(AdminRequests.setNodeWeight(new NodeId("n9"), 5), Set.of()),
                             new TopologyCommand.ByAdmin(
-                                    new AdminCommand.SetNodeZone(new NodeId("n1"), "cellar"), Set.of()));
+                                    AdminRequests.setNodeZone(new NodeId("n1"), "cellar"), Set.of()));
             return new Reconciler.Actions(
                     writes,
                     reports.isEmpty() ? List.of(told) : List.of(),
@@ -677,7 +678,7 @@ class OrchestratorTest {
     void replicaCommandsAreSentWhileAChangeWaitsForMeta() {
         var told = new ReplicaCommand.Transfer(PartitionId.META, new NodeId("n1"), new Term(3), new NodeId("n2"));
         reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> new Reconciler.Actions(
-                List.of(new TopologyCommand.ByAdmin(new AdminCommand.PauseBalancing(true), Set.of())),
+                List.of(new TopologyCommand.ByAdmin(AdminRequests.pauseBalancing(true), Set.of())),
                 topology.moves().balancingPaused() || reports.isEmpty() ? List.of() : List.of(told),
                 Set.of(PartitionId.META),
                 0,
@@ -706,7 +707,7 @@ class OrchestratorTest {
                 throw new IllegalStateException("planted");
             }
             return new Reconciler.Actions(
-                    List.of(new TopologyCommand.ByAdmin(new AdminCommand.PauseBalancing(true), Set.of())),
+                    List.of(new TopologyCommand.ByAdmin(AdminRequests.pauseBalancing(true), Set.of())),
                     List.of(),
                     Set.of(),
                     0,
@@ -892,7 +893,7 @@ class OrchestratorTest {
 
     private Change create(String name, int partitions, OptionalInt replicas, long millis) {
         return new Change(
-                new AdminCommand.CreateTable(
+                AdminRequests.createTable(
                         name, OptionalInt.of(partitions), replicas, TableOptions.getDefaultInstance()),
                 requestInfo(millis));
     }
@@ -917,10 +918,10 @@ class OrchestratorTest {
     }
 
     private Change drop(String name, long millis) {
-        return new Change(new AdminCommand.DropTable(name), requestInfo(millis));
+        return new Change(AdminRequests.dropTable(name), requestInfo(millis));
     }
 
-    private Change submit(AdminCommand command) {
+    private Change submit(Message command) {
         return new Change(command, requestInfo(LONG));
     }
 

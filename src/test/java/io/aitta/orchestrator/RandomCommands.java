@@ -1,11 +1,11 @@
 package io.aitta.orchestrator;
 
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.MoveCause;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
@@ -16,6 +16,7 @@ import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.rules.AdminRequests;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -71,32 +72,31 @@ final class RandomCommands {
         };
     }
 
-    private AdminCommand adminCommand() {
+    private Message adminCommand() {
         return switch (random.nextInt(18)) {
             case 0 ->
-                new AdminCommand.CreateTable(
+                AdminRequests.createTable(
                         "t" + random.nextInt(3),
                         OptionalInt.of(random.nextInt(4)),
                         random.nextBoolean() ? OptionalInt.of(random.nextInt(9)) : OptionalInt.empty(),
                         TableOptions.getDefaultInstance());
             case 1 ->
-                new AdminCommand.AlterTable(
+                AdminRequests.alterTable(
                         table(),
                         TableOptions.newBuilder()
                                 .setDefaultTimeToLiveMillis(random.nextInt(5))
                                 .build());
-            case 2 -> new AdminCommand.DropTable("t" + random.nextInt(3));
-            case 3 -> new AdminCommand.SetNodeWeight(node(), random.nextInt(5) - 1);
-            case 4 ->
-                new AdminCommand.SetNodeZone(node(), List.of("a", "b", "?").get(random.nextInt(3)));
-            case 5 -> new AdminCommand.DrainNode(node(), perhaps(this::node));
-            case 6 -> new AdminCommand.UndrainNode(node());
-            case 7, 8 -> new AdminCommand.RemoveNode(node(), random.nextBoolean());
-            case 9 -> new AdminCommand.SetReplicas(table(), random.nextInt(9));
-            case 10 -> new AdminCommand.SetLearners(table(), random.nextBoolean() ? "a" : "b", random.nextInt(3));
+            case 2 -> AdminRequests.dropTable("t" + random.nextInt(3));
+            case 3 -> AdminRequests.setNodeWeight(node(), random.nextInt(5) - 1);
+            case 4 -> AdminRequests.setNodeZone(node(), List.of("a", "b", "?").get(random.nextInt(3)));
+            case 5 -> AdminRequests.drainNode(node(), perhaps(this::node));
+            case 6 -> AdminRequests.undrainNode(node());
+            case 7, 8 -> AdminRequests.removeNode(node(), random.nextBoolean());
+            case 9 -> AdminRequests.setReplicas(table(), random.nextInt(9));
+            case 10 -> AdminRequests.setLearners(table(), random.nextBoolean() ? "a" : "b", random.nextInt(3));
             case 11, 12, 13 -> {
                 var expected = random.nextInt(8) == 0 ? OptionalLong.of(random.nextInt(9)) : OptionalLong.empty();
-                yield new AdminCommand.MoveReplica(
+                yield AdminRequests.moveReplica(
                         table(),
                         random.nextInt(3),
                         perhaps(this::node),
@@ -104,13 +104,13 @@ final class RandomCommands {
                         random.nextInt(3) == 0,
                         expected);
             }
-            case 14 -> new AdminCommand.CancelMove(move());
-            case 16 -> new AdminCommand.SplitTable(table(), OptionalInt.of(random.nextInt(9)));
-            case 15 -> new AdminCommand.PreferPrimary(table(), random.nextInt(3), node());
+            case 14 -> AdminRequests.cancelMove(move());
+            case 16 -> AdminRequests.splitTable(table(), OptionalInt.of(random.nextInt(9)));
+            case 15 -> AdminRequests.preferPrimary(table(), random.nextInt(3), node());
             default ->
                 random.nextBoolean()
-                        ? new AdminCommand.Rebalance(perhaps(this::table), OptionalLong.empty())
-                        : new AdminCommand.PauseBalancing(random.nextBoolean());
+                        ? AdminRequests.rebalance(perhaps(this::table), OptionalLong.empty())
+                        : AdminRequests.pauseBalancing(random.nextBoolean());
         };
     }
 
@@ -125,7 +125,7 @@ final class RandomCommands {
                         .toList())
                 .orElse(List.of());
         Set<NodeId> up = random.nextInt(4) == 0 ? up() : Set.copyOf(survivors);
-        return new TopologyCommand.ByAdmin(new AdminCommand.RecoverPartition(table, number, survivors), up);
+        return new TopologyCommand.ByAdmin(AdminRequests.recoverPartition(table, number, survivors), up);
     }
 
     private NodeInfo newcomer() {

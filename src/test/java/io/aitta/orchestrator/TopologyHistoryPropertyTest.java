@@ -4,12 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.proto.v1.TableOptions;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
 import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.rules.AdminRequests;
+import io.aitta.topology.rules.AdminRules;
 import io.aitta.topology.rules.Decision;
 import io.aitta.topology.rules.Topologies;
 import io.aitta.topology.rules.TopologyState;
@@ -52,7 +53,7 @@ class TopologyHistoryPropertyTest {
 
         assertThat(accepted)
                 .contains(TopologyCommand.class.getPermittedSubclasses())
-                .contains(AdminCommand.class.getPermittedSubclasses());
+                .containsAll(AdminRules.types());
     }
 
     private static Topology stepped(Topology before, TopologyCommand command, Set<Class<?>> accepted) {
@@ -107,7 +108,7 @@ class TopologyHistoryPropertyTest {
             nodes.add(NodeInfo.unregistered(new NodeId("n" + number), "i-n" + number + "0", "h", 1, 2, 3, "a", 1));
         }
         List<NodeId> ids = nodes.stream().map(NodeInfo::id).toList();
-        var first = new AdminCommand.CreateTable(
+        var first = AdminRequests.createTable(
                 "t0", OptionalInt.of(2), OptionalInt.empty(), TableOptions.getDefaultInstance());
         var found = new TopologyCommand.BootstrapCluster("c", nodes, ids.subList(0, 3), 3, first, DEFAULT_REPLICAS);
         return Topologies.after(Topology.EMPTY, found);

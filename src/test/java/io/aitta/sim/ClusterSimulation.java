@@ -13,7 +13,6 @@ import io.aitta.raft.Input;
 import io.aitta.raft.Membership;
 import io.aitta.raft.PeerMessage;
 import io.aitta.raft.RaftConfig;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
@@ -22,6 +21,7 @@ import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.balancer.Planner;
 import io.aitta.topology.reconciler.Reconciler;
 import io.aitta.topology.reconciler.SplitSettings;
+import io.aitta.topology.rules.AdminRequests;
 import io.aitta.topology.rules.Decision;
 import io.aitta.topology.rules.TopologyState;
 import java.util.Collection;
@@ -139,7 +139,7 @@ final class ClusterSimulation {
                 IntStream.rangeClosed(1, NODES).mapToObj(this::info).toList();
         List<NodeId> ids = initialVoters.stream().map(NodeInfo::id).toList();
         ids.forEach(id -> nodes.put(id, new SimNode(this, id)));
-        var table = new AdminCommand.CreateTable(
+        var table = AdminRequests.createTable(
                 "t", OptionalInt.of(partitions), OptionalInt.of(3), TableOptions.getDefaultInstance());
         change(new TopologyCommand.BootstrapCluster("c", initialVoters, ids.subList(0, 3), 3, table, 3));
     }
@@ -169,7 +169,7 @@ final class ClusterSimulation {
         cutOff.clear();
         nodes.values().forEach(SimNode::resume);
         nodes.values().forEach(SimNode::restart);
-        submit(new TopologyCommand.ByAdmin(new AdminCommand.PauseBalancing(false), Set.of()));
+        submit(new TopologyCommand.ByAdmin(AdminRequests.pauseBalancing(false), Set.of()));
         converge();
         movesDone = topology.moves().begun();
     }

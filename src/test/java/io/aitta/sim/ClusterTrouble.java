@@ -2,7 +2,6 @@ package io.aitta.sim;
 
 import io.aitta.common.NodeId;
 import io.aitta.raft.Membership;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Halving;
 import io.aitta.topology.Move;
 import io.aitta.topology.PartitionInfo;
@@ -10,6 +9,7 @@ import io.aitta.topology.Preference;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.ByAdmin;
+import io.aitta.topology.rules.AdminRequests;
 import io.aitta.topology.rules.Decision;
 import java.util.HashSet;
 import java.util.List;
@@ -138,18 +138,18 @@ final class ClusterTrouble {
                 .map(one -> one.id)
                 .collect(Collectors.toSet());
         switch (world.random.nextInt(12)) {
-            case 0 -> world.submit(new ByAdmin(new AdminCommand.DrainNode(node.id, Optional.empty()), up));
-            case 1 -> world.nodes().forEach(any -> world.submit(new ByAdmin(new AdminCommand.UndrainNode(any.id), up)));
-            case 2 -> world.submit(new ByAdmin(new AdminCommand.SetNodeWeight(node.id, world.random.nextInt(4)), up));
+            case 0 -> world.submit(new ByAdmin(AdminRequests.drainNode(node.id, Optional.empty()), up));
+            case 1 -> world.nodes().forEach(any -> world.submit(new ByAdmin(AdminRequests.undrainNode(any.id), up)));
+            case 2 -> world.submit(new ByAdmin(AdminRequests.setNodeWeight(node.id, world.random.nextInt(4)), up));
             case 3 ->
-                world.submit(new ByAdmin(new AdminCommand.SetReplicas("t", world.random.nextInt(3) == 0 ? 5 : 3), up));
+                world.submit(new ByAdmin(AdminRequests.setReplicas("t", world.random.nextInt(3) == 0 ? 5 : 3), up));
             case 4 ->
                 world.submit(new ByAdmin(
-                        new AdminCommand.SetLearners("t", "z" + world.random.nextInt(2), world.random.nextInt(2)), up));
+                        AdminRequests.setLearners("t", "z" + world.random.nextInt(2), world.random.nextInt(2)), up));
             case 5, 6, 7 -> migrate(up);
             case 8 -> cancel(up);
-            case 9 -> world.submit(new ByAdmin(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()), up));
-            case 10 -> world.submit(new ByAdmin(new AdminCommand.PauseBalancing(world.random.nextInt(4) == 0), up));
+            case 9 -> world.submit(new ByAdmin(AdminRequests.rebalance(Optional.empty(), OptionalLong.empty()), up));
+            case 10 -> world.submit(new ByAdmin(AdminRequests.pauseBalancing(world.random.nextInt(4) == 0), up));
             default -> remove(node, up);
         }
     }
@@ -157,7 +157,7 @@ final class ClusterTrouble {
     /** Requests a few more partitions, or none, which cancels the earlier request. */
     private void split() {
         int wanted = world.topology().partitionsOf("t").size() + world.random.nextInt(4);
-        world.submit(new ByAdmin(new AdminCommand.SplitTable("t", OptionalInt.of(wanted)), Set.of()));
+        world.submit(new ByAdmin(AdminRequests.splitTable("t", OptionalInt.of(wanted)), Set.of()));
         Topology now = world.topology();
         if (world.bug == ClusterBug.SPLIT_WHILE_MOVING) {
             now.moves().inProgress().stream()
@@ -181,7 +181,7 @@ final class ClusterTrouble {
                 new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), any(partition.voters())))));
         int number = partition.id().partition();
         int what = world.random.nextInt(8);
-        var move = new AdminCommand.MoveReplica(
+        var move = AdminRequests.moveReplica(
                 "t",
                 number,
                 what == 0 ? Optional.empty() : Optional.of(from),
@@ -194,14 +194,14 @@ final class ClusterTrouble {
     private void cancel(Set<NodeId> up) {
         List<Move> moves = world.topology().moves().inProgress();
         if (!moves.isEmpty()) {
-            world.submit(new ByAdmin(new AdminCommand.CancelMove(any(moves).id()), up));
+            world.submit(new ByAdmin(AdminRequests.cancelMove(any(moves).id()), up));
         }
     }
 
     private void remove(SimNode node, Set<NodeId> up) {
         boolean isDead = node.life() == SimNode.Life.DEAD;
         if (isDead) {
-            world.submit(new ByAdmin(new AdminCommand.RemoveNode(node.id, true), up));
+            world.submit(new ByAdmin(AdminRequests.removeNode(node.id, true), up));
         }
     }
 

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.NodeId;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.raft.Membership;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Move;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.rules.AdminRequests;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.EnumSet;
@@ -185,8 +185,8 @@ class MoveFaultsSimulationTest {
             world.moveOrchestratorTo(others.get(1));
             // Otherwise a rebalance might begin other moves at the same time.
             var up = world.nodes().stream().map(node -> node.id).collect(Collectors.toSet());
-            world.submit(new TopologyCommand.ByAdmin(new AdminCommand.PauseBalancing(true), up));
-            var move = new AdminCommand.MoveReplica(
+            world.submit(new TopologyCommand.ByAdmin(AdminRequests.pauseBalancing(true), up));
+            var move = AdminRequests.moveReplica(
                     "t",
                     partition.id().partition(),
                     Optional.of(source),

@@ -62,10 +62,12 @@ import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * The Admin service for one call. Each method delegates to the class for its subject. If a request fails, the method
- * throws an {@link io.aitta.api.ApiException}, or its stage fails with one.
+ * The Admin service for one call. A request that only changes the topology is sent to the orchestrator as it is. The
+ * other methods delegate to the class for their subject. If a request fails, the method throws an
+ * {@link io.aitta.api.ApiException}, or its stage fails with one.
  */
 record AdminService(
+        AdminCommandSender commands,
         TableService tables,
         NodeService nodes,
         ReplicaService replicas,
@@ -138,12 +140,12 @@ record AdminService(
 
     @Override
     public CompletionStage<ChangeResponse> drainNode(DrainNodeRequest request) {
-        return nodes.drainNode(request, call);
+        return commands.change(request, call);
     }
 
     @Override
     public CompletionStage<ChangeResponse> undrainNode(UndrainNodeRequest request) {
-        return nodes.undrainNode(request, call);
+        return commands.change(request, call);
     }
 
     @Override
@@ -153,12 +155,12 @@ record AdminService(
 
     @Override
     public CompletionStage<ChangeResponse> setNodeWeight(SetNodeWeightRequest request) {
-        return nodes.setNodeWeight(request, call);
+        return commands.change(request, call);
     }
 
     @Override
     public CompletionStage<ChangeResponse> setNodeZone(SetNodeZoneRequest request) {
-        return nodes.setNodeZone(request, call);
+        return commands.change(request, call);
     }
 
     @Override
@@ -173,7 +175,7 @@ record AdminService(
 
     @Override
     public CompletionStage<ChangeResponse> pauseBalancing(PauseBalancingRequest request) {
-        return replicas.pauseBalancing(request, call);
+        return commands.change(request, call);
     }
 
     @Override
@@ -203,17 +205,17 @@ record AdminService(
 
     @Override
     public CompletionStage<ChangeResponse> cancelMigration(CancelMigrationRequest request) {
-        return replicas.cancelMigration(request, call);
+        return commands.change(request, call);
     }
 
     @Override
     public CompletionStage<ChangeResponse> setTableReplicas(SetTableReplicasRequest request) {
-        return tables.setTableReplicas(request, call);
+        return commands.change(request, call);
     }
 
     @Override
     public CompletionStage<ChangeResponse> setTableLearners(SetTableLearnersRequest request) {
-        return tables.setTableLearners(request, call);
+        return commands.change(request, call);
     }
 
     @Override

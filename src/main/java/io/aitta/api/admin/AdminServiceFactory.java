@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import com.google.protobuf.Message;
 import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.config.LimitSettings;
@@ -49,10 +50,11 @@ public record AdminServiceFactory(
     }
 
     Function<Call, Admin> create(
-            AdminCommandSender commands,
+            BiFunction<Message, Long, CompletionStage<OrchestratorReply>> submit,
             Function<Epoch, CompletionStage<HistoryReply<Topology>>> past,
             BiFunction<Epoch, Epoch, CompletionStage<HistoryReply<List<TopologyHistory>>>> history,
             Supplier<CompletionStage<OrchestratorReply.Status>> planned) {
+        var commands = new AdminCommandSender(view, submit);
         var live = new LiveStateCollector(agents, health);
         var tables = new TableService(commands, view, messages, limits);
         var nodes = new NodeService(commands, view, messages, live);
@@ -62,7 +64,7 @@ public record AdminServiceFactory(
         var info = new InfoService(view, messages, live, slowThreshold);
         var checks = new CheckService(view, messages, live, splits, planned);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
-        return call ->
-                new AdminService(tables, nodes, replicas, topology, topologyWatch, info, checks, comparison, call);
+        return call -> new AdminService(
+                commands, tables, nodes, replicas, topology, topologyWatch, info, checks, comparison, call);
     }
 }

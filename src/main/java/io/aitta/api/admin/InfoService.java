@@ -10,6 +10,7 @@ import io.aitta.metrics.SlowRequest;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
@@ -71,10 +72,10 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
     private void checkNames(String table, String node) {
         var now = messages.current();
         if (!table.isEmpty()) {
-            AdminValidator.table(now, table);
+            TableService.table(now, table);
         }
         if (nodes(node).isEmpty() && !node.isEmpty()) {
-            throw AdminValidator.noSuchNode(now, "node", node);
+            throw NodeService.noSuchNode(now, node);
         }
     }
 
@@ -92,7 +93,8 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
     CompletionStage<GetSlowLogResponse> getSlowLog(GetSlowLogRequest request, Call call) {
         checkNames(request.getTable(), request.getNode());
         if (Integer.compareUnsigned(request.getLimit(), MAX_SLOW) > 0) {
-            throw AdminValidator.badOption(
+            throw ApiException.inField(
+                    ErrorReason.BAD_OPTION,
                     "limit",
                     Integer.toUnsignedString(request.getLimit()) + " slow requests are more than the maximum, "
                             + MAX_SLOW);

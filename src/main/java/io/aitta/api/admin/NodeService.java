@@ -1,17 +1,17 @@
 package io.aitta.api.admin;
 
+import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
+import io.aitta.common.Names;
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
-import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribeNodeResponse;
-import io.aitta.proto.v1.DrainNodeRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListNodesResponse;
 import io.aitta.proto.v1.Node;
@@ -21,20 +21,12 @@ import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
-import io.aitta.proto.v1.SetNodeWeightRequest;
-import io.aitta.proto.v1.SetNodeZoneRequest;
-import io.aitta.proto.v1.UndrainNodeRequest;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.Topology;
-import io.aitta.topology.TopologyCommand.ByAdmin;
 import io.aitta.topology.balancer.UnmovableReplicas;
-import io.aitta.topology.rules.Decision;
-import io.aitta.topology.rules.TopologyState;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -87,7 +79,7 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
         Node known = Stream.concat(now.getNodesList().stream(), removedNodes(view.current(), now).stream())
                 .filter(candidate -> candidate.getId().equals(request.getNode()))
                 .findFirst()
-                .orElseThrow(() -> AdminValidator.noSuchNode(now, "node", request.getNode()));
+                .orElseThrow(() -> noSuchNode(now, request.getNode()));
         Topology topology = view.current();
         var node = new NodeId(request.getNode());
         var message =
@@ -123,57 +115,23 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
                 .build();
     }
 
-    CompletionStage<ChangeResponse> drainNode(DrainNodeRequest request, Call call) {
-        NodeId node = id("node", request.getNode());
-        Optional<NodeId> replacement = request.getReplacement().isEmpty()
-                ? Optional.empty()
-                : Optional.of(id("replacement", request.getReplacement()));
-        if (replacement.filter(node::equals).isPresent()) {
-            throw AdminValidator.badOption(
-                    "replacement", "node " + node + " cannot be replaced by itself; name another one");
-        }
-        return commands.change(new AdminCommand.DrainNode(node, replacement), call);
-    }
-
-    CompletionStage<ChangeResponse> undrainNode(UndrainNodeRequest request, Call call) {
-        return commands.change(new AdminCommand.UndrainNode(id("node", request.getNode())), call);
-    }
-
-    CompletionStage<ChangeResponse> setNodeWeight(SetNodeWeightRequest request, Call call) {
-        NodeId node = id("node", request.getNode());
-        AdminValidator.weight(request.getWeight());
-        return commands.change(new AdminCommand.SetNodeWeight(node, request.getWeight()), call);
-    }
-
-    CompletionStage<ChangeResponse> setNodeZone(SetNodeZoneRequest request, Call call) {
-        NodeId node = id("node", request.getNode());
-        AdminValidator.zone(request.getZone());
-        return commands.change(new AdminCommand.SetNodeZone(node, request.getZone()), call);
-    }
-
     CompletionStage<RemoveNodeResponse> removeNode(RemoveNodeRequest request, Call call) {
-        NodeId node = id("node", request.getNode());
+        commands.check(request);
         Topology topology = view.current();
-        var consequences = consequences(topology, node, live.health().up(), request.getForce());
+        Set<NodeId> up = live.health().up();
+        var consequences = consequences(topology, new NodeId(request.getNode()), up, request.getForce());
         if (!request.getDryRun()) {
-            return commands.send(new AdminCommand.RemoveNode(node, request.getForce()), call)
+            return commands.send(request, call)
                     .thenApply(done -> consequences.setEpoch(done.epoch()).build());
         }
-        var decision = TopologyState.decide(
-                topology,
-                new ByAdmin(
-                        new AdminCommand.RemoveNode(node, request.getForce()),
-                        live.health().up()));
-        if (decision instanceof Decision.Rejected rejected) {
-            var reply = OrchestratorReply.Rejected.of(rejected.rejection());
-            throw AdminCommandSender.rejected(reply.reason(), reply.message());
-        }
+        AdminCommandSender.dryRun(topology, request, up);
         return CompletableFuture.completedFuture(
                 consequences.setEpoch(topology.epoch().value()).build());
     }
 
-    private NodeId id(String field, String node) {
-        return AdminValidator.nodeId(messages.current(), field, node);
+    static ApiException noSuchNode(io.aitta.proto.v1.Topology topology, String id) {
+        var nodes = topology.getNodesList().stream().map(Node::getId).toList();
+        return ApiException.inField(ErrorReason.NODE_NOT_FOUND, "node", Names.noSuchNode(id, nodes));
     }
 
     /** Lists what is lost if the node never comes back. Without force the node must be empty, so nothing is lost. */

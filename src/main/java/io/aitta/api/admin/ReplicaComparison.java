@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TextSanitizer;
 import io.aitta.api.TopologySource;
@@ -15,6 +16,7 @@ import io.aitta.partition.replica.Query;
 import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.CompareReplicasResponse;
 import io.aitta.proto.v1.ComparisonResult;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReplicaDigest;
 import io.aitta.storage.rocksdb.ContentDigest;
 import io.aitta.topology.PartitionInfo;
@@ -56,16 +58,15 @@ record ReplicaComparison(
     private static final Digest NOT_YET = new Digest(Digest.State.WAITING, 0, 0, null, "");
 
     CompletionStage<CompareReplicasResponse> compareReplicas(CompareReplicasRequest request, Call call) {
-        AdminValidator.table(messages.current(), request.getTable());
-        AdminValidator.partition(messages.current(), request.getTable(), request.getPartition());
+        var partition = ReplicaService.partition(view.current(), messages, request.getTable(), request.getPartition());
         String begun = request.getComparison();
         if (!begun.isEmpty() && !COMPARISON.matcher(begun).matches()) {
-            throw AdminValidator.badOption(
+            throw ApiException.inField(
+                    ErrorReason.BAD_OPTION,
                     "comparison",
                     "'" + TextSanitizer.shortened(begun)
                             + "' is not a comparison; send the value of an earlier response, or none to start one");
         }
-        var partition = AdminValidator.partition(view.current(), request.getTable(), request.getPartition());
         long deadline = call.deadlineNanos();
         return begun.isEmpty()
                 ? whenStarted(partition, deadline).thenCompose(started -> begin(partition, deadline))

@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
@@ -9,7 +10,6 @@ import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.AddReplicaRequest;
-import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DescribePartitionResponse;
@@ -21,7 +21,6 @@ import io.aitta.proto.v1.ListPartitionsResponse;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrateResponse;
 import io.aitta.proto.v1.Partition;
-import io.aitta.proto.v1.PauseBalancingRequest;
 import io.aitta.proto.v1.PlannedMove;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RebalanceResponse;
@@ -30,10 +29,10 @@ import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.TransferPrimaryResponse;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Rejection;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
@@ -41,13 +40,10 @@ import io.aitta.topology.balancer.DiskBudget;
 import io.aitta.topology.balancer.DiskCapacity;
 import io.aitta.topology.balancer.Planner;
 import io.aitta.topology.reconciler.PartitionReport;
-import io.aitta.topology.rules.TopologyState;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -76,10 +72,8 @@ record ReplicaService(
     // ---- queries ------------------------------------------------------------------------------------------------
 
     CompletionStage<DescribePartitionResponse> describePartition(DescribePartitionRequest request, Call call) {
-        AdminValidator.table(messages.current(), request.getTable());
-        AdminValidator.partition(messages.current(), request.getTable(), request.getPartition());
         Topology topology = view.current();
-        PartitionInfo partition = AdminValidator.partition(topology, request.getTable(), request.getPartition());
+        PartitionInfo partition = partition(topology, messages, request.getTable(), request.getPartition());
         return live.ofGroups(List.of(partition), call.deadlineNanos()).thenApply(reports -> {
             var message = DescribePartitionResponse.newBuilder()
                     .setEpoch(topology.epoch().value())
@@ -91,11 +85,22 @@ record ReplicaService(
         });
     }
 
+    /** @throws ApiException if the topology has no such partition */
+    static PartitionInfo partition(Topology topology, TopologySource messages, String table, int number) {
+        int partitions = TableService.table(messages.current(), table).getPartitions();
+        return topology.partition(table, number)
+                .orElseThrow(() -> AdminCommandSender.rejected(new Rejection(
+                        ErrorReason.PARTITION_NOT_FOUND,
+                        "table '" + table + "' has partitions 0 to " + (partitions - 1) + ", not "
+                                + Integer.toUnsignedString(number),
+                        Optional.of("partition"))));
+    }
+
     CompletionStage<ListPartitionsResponse> listPartitions(ListPartitionsRequest request, Call call) {
         var now = messages.current();
         List<Partition> wanted = now.getPartitionsList();
         if (!request.getTable().isEmpty()) {
-            AdminValidator.table(now, request.getTable());
+            TableService.table(now, request.getTable());
             wanted = TableService.partitions(now, request.getTable());
         }
         if (!request.getLive()) {
@@ -105,7 +110,8 @@ record ReplicaService(
                     .build());
         }
         if (wanted.size() > MAX_LIVE) {
-            throw AdminValidator.badOption(
+            throw ApiException.inField(
+                    ErrorReason.BAD_OPTION,
                     "live",
                     "the live state of " + wanted.size() + " partitions exceeds the maximum of " + MAX_LIVE
                             + "; ask for one table, or leave out live");
@@ -121,7 +127,7 @@ record ReplicaService(
 
     CompletionStage<ListMigrationsResponse> listMigrations(ListMigrationsRequest request, Call call) {
         if (!request.getTable().isEmpty()) {
-            AdminValidator.table(messages.current(), request.getTable());
+            TableService.table(messages.current(), request.getTable());
         }
         Topology topology = view.current();
         String table = request.getTable();
@@ -149,15 +155,15 @@ record ReplicaService(
 
     CompletionStage<RebalanceResponse> rebalance(RebalanceRequest request, Call call) {
         if (!request.getTable().isEmpty()) {
-            AdminValidator.table(messages.current(), request.getTable());
+            TableService.table(messages.current(), request.getTable());
         }
-        var expected = expectedEpoch(request.hasExpectedEpoch(), request.getExpectedEpoch());
+        commands.check(request);
         Topology topology = view.current();
         long epoch = topology.epoch().value();
-        if (expected.isPresent() && expected.getAsLong() < epoch) {
+        if (request.hasExpectedEpoch() && request.getExpectedEpoch() < epoch) {
             throw ApiException.of(
                     ErrorReason.STALE_EPOCH,
-                    "the topology is at epoch " + epoch + ", not at " + expected.getAsLong()
+                    "the topology is at epoch " + epoch + ", not at " + request.getExpectedEpoch()
                             + " any more; look at the plan again");
         }
         Optional<String> table = request.getTable().isEmpty() ? Optional.empty() : Optional.of(request.getTable());
@@ -165,8 +171,7 @@ record ReplicaService(
             var plan = plan(topology, table, capacity);
             return request.getDryRun()
                     ? CompletableFuture.completedFuture(plan)
-                    : commands.send(new AdminCommand.Rebalance(table, expected), call)
-                            .thenApply(done -> plan);
+                    : commands.send(request, call).thenApply(done -> plan);
         });
     }
 
@@ -205,52 +210,26 @@ record ReplicaService(
         return next.preview();
     }
 
-    CompletionStage<ChangeResponse> pauseBalancing(PauseBalancingRequest request, Call call) {
-        return commands.change(new AdminCommand.PauseBalancing(request.getPaused()), call);
-    }
-
     CompletionStage<MigrateResponse> migrate(MigrateRequest request, Call call) {
-        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
-        NodeId from = node("from", request.getFrom());
-        NodeId to = node("to", request.getTo());
-        if (from.equals(to)) {
-            throw ApiException.inField(
-                    ErrorReason.ALREADY_A_REPLICA,
-                    "to",
-                    "node " + from + " is both the source and the target; name another target");
-        }
-        var expected = expectedEpoch(request.hasExpectedEpoch(), request.getExpectedEpoch());
-        return move(
-                request.getTable(), request.getPartition(), Optional.of(from), Optional.of(to), false, expected, call);
+        return move(request, request.getTable(), request.getPartition(), Optional.of(request.getTo()), call);
     }
 
     CompletionStage<MigrateResponse> addReplica(AddReplicaRequest request, Call call) {
-        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
-        var to = Optional.of(node("node", request.getNode()));
-        var expected = expectedEpoch(request.hasExpectedEpoch(), request.getExpectedEpoch());
-        return move(
-                request.getTable(), request.getPartition(), Optional.empty(), to, request.getLearner(), expected, call);
+        return move(request, request.getTable(), request.getPartition(), Optional.of(request.getNode()), call);
     }
 
     CompletionStage<MigrateResponse> removeReplica(RemoveReplicaRequest request, Call call) {
-        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
-        var from = Optional.of(node("node", request.getNode()));
-        var expected = expectedEpoch(request.hasExpectedEpoch(), request.getExpectedEpoch());
-        return move(request.getTable(), request.getPartition(), from, Optional.empty(), false, expected, call);
+        return move(request, request.getTable(), request.getPartition(), Optional.empty(), call);
     }
 
+    /** @param to the node that gets a replica */
     private CompletionStage<MigrateResponse> move(
-            String table,
-            int partition,
-            Optional<NodeId> from,
-            Optional<NodeId> to,
-            boolean learner,
-            OptionalLong expectedEpoch,
-            Call call) {
-        var command = new AdminCommand.MoveReplica(table, partition, from, to, learner, expectedEpoch);
+            Message command, String table, int partition, Optional<String> to, Call call) {
+        commands.check(command);
         CompletionStage<Void> checked = to.isEmpty()
                 ? CompletableFuture.completedFuture(null)
-                : live.diskCapacity(call.deadlineNanos()).thenAccept(capacity -> requireSpace(command, capacity));
+                : live.diskCapacity(call.deadlineNanos())
+                        .thenAccept(capacity -> requireSpace(table, partition, new NodeId(to.get()), capacity));
         return checked.thenCompose(fits -> commands.send(command, call)).thenApply(done -> {
             Topology now = view.current();
             var message = MigrateResponse.newBuilder().setEpoch(done.epoch());
@@ -262,11 +241,9 @@ record ReplicaService(
     }
 
     /** Checks a move against the nodes' disks, which the topology does not know. */
-    private void requireSpace(AdminCommand.MoveReplica command, DiskCapacity capacity) {
+    private void requireSpace(String table, int number, NodeId to, DiskCapacity capacity) {
         Topology topology = view.current();
-        PartitionInfo partition =
-                topology.partition(command.table(), command.partition()).orElse(null);
-        NodeId to = command.to().orElseThrow();
+        PartitionInfo partition = topology.partition(table, number).orElse(null);
         var budget = new DiskBudget(capacity, topology);
         // Leave the other cases to the orchestrator: it may know a newer table, and has a better error if the node
         // already has a replica.
@@ -280,33 +257,20 @@ record ReplicaService(
         }
     }
 
-    private NodeId node(String field, String node) {
-        return AdminValidator.nodeId(messages.current(), field, node);
-    }
-
-    private OptionalLong expectedEpoch(boolean given, long epoch) {
-        AdminValidator.expectedEpoch(messages.current(), given, epoch);
-        return given ? OptionalLong.of(epoch) : OptionalLong.empty();
-    }
-
     CompletionStage<TransferPrimaryResponse> transferPrimary(TransferPrimaryRequest request, Call call) {
-        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
-        NodeId node = node("node", request.getNode());
-        return commands.send(new AdminCommand.PreferPrimary(request.getTable(), request.getPartition(), node), call)
-                .thenCompose(done -> becomesPrimary(request, node, call.deadlineNanos())
-                        .thenApply(shown -> TransferPrimaryResponse.newBuilder()
-                                .setEpoch(Math.max(
-                                        done.epoch(),
-                                        shown ? view.current().epoch().value() : 0))
-                                .setDone(shown)
-                                .build()));
+        return commands.send(request, call).thenCompose(done -> becomesPrimary(request, call.deadlineNanos())
+                .thenApply(shown -> TransferPrimaryResponse.newBuilder()
+                        .setEpoch(Math.max(
+                                done.epoch(), shown ? view.current().epoch().value() : 0))
+                        .setDone(shown)
+                        .build()));
     }
 
     /** Completes with true when the topology shows the node as primary, or with false at the deadline. */
-    private CompletionStage<Boolean> becomesPrimary(TransferPrimaryRequest request, NodeId node, long deadlineNanos) {
+    private CompletionStage<Boolean> becomesPrimary(TransferPrimaryRequest request, long deadlineNanos) {
         Predicate<Topology> leads = topology -> topology.partition(request.getTable(), request.getPartition())
                 .flatMap(PartitionInfo::primary)
-                .filter(primary -> primary.node().equals(node))
+                .filter(primary -> primary.node().value().equals(request.getNode()))
                 .isPresent();
         long nanosLeft = Math.max(1, deadlineNanos - MARGIN_NANOS - System.nanoTime());
         return view.first(leads)
@@ -314,38 +278,15 @@ record ReplicaService(
                 .thenApply(topology -> topology != null);
     }
 
-    CompletionStage<ChangeResponse> cancelMigration(CancelMigrationRequest request, Call call) {
-        if (request.getId() <= 0) {
-            throw ApiException.inField(
-                    ErrorReason.MOVE_NOT_FOUND,
-                    "id",
-                    "there is no migration " + Long.toUnsignedString(request.getId())
-                            + "; ListMigrations returns those in progress");
-        }
-        return commands.change(new AdminCommand.CancelMove(request.getId()), call);
-    }
-
     CompletionStage<ChangeResponse> recoverPartition(RecoverPartitionRequest request, Call call) {
-        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
-        var survivors = request.getSurvivorsList().stream()
-                .map(survivor -> node("survivors", survivor))
-                .toList();
-        if (survivors.size() > TopologyState.MAX_REPLICAS || new HashSet<>(survivors).size() < survivors.size()) {
-            throw AdminValidator.badOption(
-                    "survivors",
-                    "name each surviving replica once, or none to choose the one with the most complete log");
-        }
-        if (!request.getAcceptLoss()) {
-            throw AdminValidator.badOption(
-                    "accept_loss",
-                    "data that only the lost replicas had will be lost; confirm it with accept_loss = true");
-        }
-        PartitionInfo partition = AdminValidator.partition(view.current(), request.getTable(), request.getPartition());
+        commands.check(request);
+        var survivors = request.getSurvivorsList().stream().map(NodeId::new).toList();
+        PartitionInfo partition = partition(view.current(), messages, request.getTable(), request.getPartition());
         return live.ofGroups(List.of(partition), call.deadlineNanos()).thenCompose(reports -> {
             requireNoWorkingPrimary(partition, reports);
-            var chosen = checkedSurvivors(survivors, partition, reports);
-            return commands.change(
-                    new AdminCommand.RecoverPartition(request.getTable(), request.getPartition(), chosen), call);
+            var command = request.toBuilder().clearSurvivors();
+            checkedSurvivors(survivors, partition, reports).forEach(node -> command.addSurvivors(node.value()));
+            return commands.change(command.build(), call);
         });
     }
 

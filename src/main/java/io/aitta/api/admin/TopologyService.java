@@ -1,12 +1,15 @@
 package io.aitta.api.admin;
 
+import io.aitta.api.ApiException;
 import io.aitta.api.TopologySource;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DiffTopologyResponse;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.topology.Epoch;
+import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -33,7 +36,7 @@ record TopologyService(
         if (!request.hasEpoch() || request.getEpoch() == now.getEpoch()) {
             return CompletableFuture.completedFuture(now);
         }
-        AdminValidator.pastEpoch(now, "epoch", request.getEpoch());
+        checkEpoch(now, "epoch", request.getEpoch());
         return at(request.getEpoch())
                 .thenApply(topology -> PublicTopology.of(topology).build());
     }
@@ -42,11 +45,13 @@ record TopologyService(
         var now = messages.current();
         long from = request.getFromEpoch();
         long asked = request.hasToEpoch() ? request.getToEpoch() : now.getEpoch();
-        AdminValidator.pastEpoch(now, "from_epoch", from);
-        AdminValidator.pastEpoch(now, "to_epoch", asked);
+        checkEpoch(now, "from_epoch", from);
+        checkEpoch(now, "to_epoch", asked);
         if (from > asked && request.hasToEpoch()) {
-            throw AdminValidator.badOption(
-                    "from_epoch", "epoch " + from + " is after epoch " + asked + "; the earlier one comes first");
+            throw ApiException.inField(
+                    ErrorReason.BAD_OPTION,
+                    "from_epoch",
+                    "epoch " + from + " is after epoch " + asked + "; the earlier one comes first");
         }
         // This node may be behind the epoch that the client has seen elsewhere.
         long to = Math.max(from, asked);
@@ -56,13 +61,22 @@ record TopologyService(
                                 changes.toBuilder().addAllHistory(found(epochs)).build()));
     }
 
+    private static void checkEpoch(io.aitta.proto.v1.Topology now, String field, long epoch) {
+        if (epoch < 0) {
+            throw ApiException.inField(
+                    ErrorReason.EPOCH_NOT_FOUND,
+                    field,
+                    "there is no epoch " + Long.toUnsignedString(epoch) + "; the newest is about " + now.getEpoch());
+        }
+    }
+
     private CompletionStage<Topology> at(long epoch) {
         return past.apply(new Epoch(epoch)).thenApply(TopologyService::found);
     }
 
     private static <T> T found(HistoryReply<T> response) {
         if (response instanceof HistoryReply.Rejected<T> rejected) {
-            throw AdminCommandSender.rejected(rejected.reason(), rejected.message());
+            throw AdminCommandSender.rejected(new Rejection(rejected.reason(), rejected.message()));
         }
         return ((HistoryReply.Found<T>) response).past();
     }

@@ -5,6 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.TableNames;
+import io.aitta.common.Names;
 import io.aitta.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.proto.record.v1.SessionStamp;
@@ -151,7 +152,7 @@ public record RequestValidator(LimitSettings limits) {
 
     /** Returns the table after checking that clients may write to it and that the header is valid. */
     public TableRoutes writable(String name, RequestHeader header, RoutingTable routing) {
-        if (TableNames.isSystem(name)) {
+        if (Names.isSystemTable(name)) {
             throw TableNames.isProtected(name);
         }
         TableRoutes table = routing.table(name);

@@ -8,8 +8,6 @@ import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.Durations;
 import io.aitta.proto.v1.AddReplicaRequest;
-import io.aitta.proto.v1.CancelMigrationRequest;
-import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrateResponse;
 import io.aitta.proto.v1.Migration;
@@ -127,8 +125,7 @@ final class MoveCommands {
                 "  aitta migrate users 3 n1 n4",
                 "  aitta migrate users 3 n1 n4 --wait --within 10m",
                 "  aitta migrate cancel 17"
-            },
-            subcommands = MigrateCommand.CancelCommand.class)
+            })
     static final class MigrateCommand extends StartMoveCommand {
         // Optional for picocli, which would otherwise require them for 'migrate cancel' too.
         @Parameters(index = "0", arity = "0..1", paramLabel = "TABLE", description = "The table.")
@@ -164,27 +161,6 @@ final class MoveCommands {
                     .setTo(to);
             epoch.expected().ifPresent(request::setExpectedEpoch);
             return admin().migrate(request.build());
-        }
-
-        @Command(
-                name = "cancel",
-                description = {
-                    "Cancels a move: the new replica is deleted and the old one stays.",
-                    "This works for all moves. Moves for balancing or a drain start again, unless you pause "
-                            + "balancing or undrain the node. The command is rejected with MOVE_NOT_CANCELLABLE if the move "
-                            + "has finished or is almost complete. If there is no such move, the exit code is 1."
-                },
-                footer = "  aitta migrate cancel 17")
-        @JsonResponse(ChangeResponse.class)
-        static final class CancelCommand extends AdminCliCommand {
-            @Parameters(paramLabel = "ID", description = "The id of the move, as 'aitta migrations' prints it.")
-            private long id;
-
-            @Override
-            int execute() {
-                var request = CancelMigrationRequest.newBuilder().setId(id);
-                return printChange("move " + id + " is being cancelled", admin().cancelMigration(request.build()));
-            }
         }
     }
 

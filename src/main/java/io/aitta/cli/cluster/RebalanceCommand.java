@@ -5,8 +5,6 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
-import io.aitta.proto.v1.ChangeResponse;
-import io.aitta.proto.v1.PauseBalancingRequest;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RebalanceResponse;
 import picocli.CommandLine.Command;
@@ -22,8 +20,7 @@ import picocli.CommandLine.Option;
                     + "also rebalances itself when nodes join, leave or change their weight, but only this command "
                     + "moves replicas that were placed by hand. With --table, only the replicas of that table move."
         },
-        footer = {"  aitta rebalance --dry-run", "  aitta rebalance --table users --wait", "  aitta rebalance pause"},
-        subcommands = {RebalanceCommand.PauseCommand.class, RebalanceCommand.ResumeCommand.class})
+        footer = {"  aitta rebalance --dry-run", "  aitta rebalance --table users --wait", "  aitta rebalance pause"})
 @JsonResponse(RebalanceResponse.class)
 final class RebalanceCommand extends AdminCliCommand {
     @Option(names = "--dry-run", description = "Only print the moves.")
@@ -82,34 +79,5 @@ final class RebalanceCommand extends AdminCliCommand {
         return rest.getMovesCount() == 0
                 ? Status.done(rest)
                 : Status.pending(rest.getMovesCount() + " moves have not begun");
-    }
-
-    @Command(
-            name = "pause",
-            description = {
-                "Stops automatic balancing and splitting until they are resumed.",
-                "Running moves are completed. Repairs, drains and moves by hand still work."
-            },
-            footer = "  aitta rebalance pause")
-    @JsonResponse(ChangeResponse.class)
-    static final class PauseCommand extends AdminCliCommand {
-        @Override
-        int execute() {
-            var request = PauseBalancingRequest.newBuilder().setPaused(true);
-            return printChange("balancing is paused", admin().pauseBalancing(request.build()));
-        }
-    }
-
-    @Command(
-            name = "resume",
-            description = "Resumes automatic balancing after a pause.",
-            footer = "  aitta rebalance resume")
-    @JsonResponse(ChangeResponse.class)
-    static final class ResumeCommand extends AdminCliCommand {
-        @Override
-        int execute() {
-            var request = PauseBalancingRequest.newBuilder().setPaused(false);
-            return printChange("balancing is resumed", admin().pauseBalancing(request.build()));
-        }
     }
 }

@@ -12,7 +12,6 @@ import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Text;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
-import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateTableResponse;
 import io.aitta.proto.v1.DescribeTableResponse;
@@ -24,8 +23,6 @@ import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
-import io.aitta.proto.v1.SetTableLearnersRequest;
-import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TableStatus;
 import java.util.ArrayList;
@@ -45,9 +42,7 @@ import picocli.CommandLine.Parameters;
             TableSplitCommand.class,
             TableCommand.ListCommand.class,
             TableCommand.DescribeCommand.class,
-            TableCommand.DropCommand.class,
-            TableCommand.SetReplicasCommand.class,
-            TableCommand.SetLearnersCommand.class
+            TableCommand.DropCommand.class
         })
 final class TableCommand extends CommandGroup {
     @Command(
@@ -241,62 +236,6 @@ final class TableCommand extends CommandGroup {
             var response = admin().dropTable(
                             DropTableRequest.newBuilder().setName(table).build());
             return printResult("table " + table + " dropped, epoch " + response.getEpoch(), response);
-        }
-    }
-
-    @Command(
-            name = "set-replicas",
-            description = {
-                "Sets the number of replicas of a table.",
-                "The replicas are added or removed in the background, without an effect on clients. This "
-                        + "overrides the numbers of single partitions from add-replica and remove-replica. There "
-                        + "cannot be more replicas than nodes that are up and not drained."
-            },
-            footer = {"  aitta table set-replicas users 5", "  aitta table set-replicas users 3 && aitta wait-healthy"})
-    @JsonResponse(ChangeResponse.class)
-    static final class SetReplicasCommand extends AdminCliCommand.ForTable {
-        @Parameters(index = "1", paramLabel = "R", description = "1 to 7.")
-        private int replicas;
-
-        @Override
-        int execute() {
-            Numbers.checkWithin("R", replicas, 1, Numbers.MAX_REPLICAS);
-            var request = SetTableReplicasRequest.newBuilder().setTable(table).setReplicas(replicas);
-            return printChange(
-                    "table " + table + " will have " + replicas + " replicas",
-                    admin().setTableReplicas(request.build()));
-        }
-    }
-
-    @Command(
-            name = "set-learners",
-            description = {
-                "Sets the number of asynchronous replicas of a table in a zone.",
-                "Learners have no vote, so that no write waits for them. They serve EVENTUAL and SESSION "
-                        + "reads in their zone. They are added or removed in the background."
-            },
-            footer = {
-                "  aitta table set-learners users west 1",
-                "  aitta table set-learners users west 0          none there any more"
-            })
-    @JsonResponse(ChangeResponse.class)
-    static final class SetLearnersCommand extends AdminCliCommand.ForTable {
-        @Parameters(index = "1", paramLabel = "ZONE", description = "The zone, as 'aitta node list' prints it.")
-        private String zone;
-
-        @Parameters(index = "2", paramLabel = "N", description = "0 to 7; 0: none.")
-        private int count;
-
-        @Override
-        int execute() {
-            Numbers.checkWithin("N", count, 0, Numbers.MAX_REPLICAS);
-            var request = SetTableLearnersRequest.newBuilder()
-                    .setTable(table)
-                    .setZone(zone)
-                    .setCount(count);
-            return printChange(
-                    "table " + table + " will have " + count + " learners in zone " + zone,
-                    admin().setTableLearners(request.build()));
         }
     }
 

@@ -8,15 +8,17 @@ import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.google.protobuf.Any;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeRecord;
 import io.aitta.proto.record.v1.NodeReport;
-import io.aitta.proto.v1.TableOptions;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.reconciler.ReplicaCommand;
+import io.aitta.topology.rules.AdminRules;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Function;
@@ -38,7 +40,7 @@ public final class AdminMessageModule extends SimpleModule {
 
     public AdminMessageModule() {
         addBytes(ByteString.class, ByteString::toByteArray, UnsafeByteOperations::unsafeWrap);
-        addBytes(TableOptions.class, MessageLite::toByteArray, TableOptions::parseFrom);
+        addBytes(Message.class, command -> Any.pack(command).toByteArray(), AdminMessageModule::readCommand);
         addBytes(NodeQuery.class, MessageLite::toByteArray, NodeQuery::parseFrom);
         addBytes(NodeReport.class, MessageLite::toByteArray, NodeReport::parseFrom);
         addBytes(
@@ -47,6 +49,14 @@ public final class AdminMessageModule extends SimpleModule {
                 bytes -> new NodeInfo(NodeRecord.parseFrom(bytes)));
         setMixInAnnotation(ReplicaCommand.class, OneOfSeveral.class);
         registerRecords(ReplicaCommand.class);
+    }
+
+    private static Message readCommand(byte[] bytes) throws IOException {
+        var packed = Any.parseFrom(bytes);
+        return packed.unpack(AdminRules.types().stream()
+                .filter(packed::is)
+                .findFirst()
+                .orElseThrow(() -> new IOException(packed.getTypeUrl() + " is no admin command")));
     }
 
     private void registerRecords(Class<?> type) {

@@ -2,8 +2,9 @@ package io.aitta.topology.reconciler;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.RebalanceRequest;
+import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.PlannedMove;
 import io.aitta.topology.Preference;
@@ -23,7 +24,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -239,7 +239,7 @@ public final class Reconciler {
         if (settings.balanceAutomatically()) {
             // These nodes were lost, so their replicas were rebuilt elsewhere, and tables were placed without them.
             if (!back.isEmpty()) {
-                writes.add(new ByAdmin(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()), up));
+                writes.add(new ByAdmin(RebalanceRequest.getDefaultInstance(), up));
                 balanced.clear();
             }
         } else {
@@ -273,8 +273,12 @@ public final class Reconciler {
     private List<TopologyCommand> removals(Topology topology, Set<NodeId> up) {
         return topology.nodes().stream()
                 .filter(node -> node.lost() && topology.partitionsOn(node.id()).isEmpty())
-                .<TopologyCommand>map(
-                        node -> new ByAdmin(new AdminCommand.RemoveNode(node.id(), !up.contains(node.id())), up))
+                .<TopologyCommand>map(node -> new ByAdmin(
+                        RemoveNodeRequest.newBuilder()
+                                .setNode(node.id().value())
+                                .setForce(!up.contains(node.id()))
+                                .build(),
+                        up))
                 .toList();
     }
 

@@ -4,8 +4,11 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.AddReplicaRequest;
+import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.topology.AdminCommand;
+import io.aitta.proto.v1.MigrateRequest;
+import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.topology.Move;
 import io.aitta.topology.Moves;
 import io.aitta.topology.PartitionInfo;
@@ -37,11 +40,70 @@ final class MoveRules {
 
     // ---- by admin command ---------------------------------------------------------------------------------------
 
-    static TopologyBuilder beginManual(Topology topology, AdminCommand.MoveReplica command, ByAdmin now) {
-        PartitionInfo partition = Validation.partition(topology, command.table(), command.partition());
-        Validation.requireEpoch(topology, command.expectedEpoch());
-        command.from().ifPresent(from -> Validation.node(topology, from));
-        command.to().ifPresent(to -> Validation.node(topology, to));
+    static void addTo(AdminRules rules) {
+        rules.add(MigrateRequest.class, MoveRules::migrate);
+        rules.add(AddReplicaRequest.class, MoveRules::addReplica);
+        rules.add(RemoveReplicaRequest.class, MoveRules::removeReplica);
+        rules.add(CancelMigrationRequest.class, MoveRules::cancelManual);
+    }
+
+    private static TopologyBuilder migrate(Topology topology, MigrateRequest move, ByAdmin now) {
+        Validation.checkPartition(move.getTable(), move.getPartition());
+        NodeId from = Validation.nodeId(topology, "from", move.getFrom());
+        NodeId to = Validation.nodeId(topology, "to", move.getTo());
+        Validation.rejectField(
+                from.equals(to),
+                ErrorReason.ALREADY_A_REPLICA,
+                "to",
+                "node " + from + " is both the source and the target; name another target");
+        var expected = Validation.expectedEpoch(topology, move.hasExpectedEpoch(), move.getExpectedEpoch());
+        var partition = Validation.partition(topology, move.getTable(), move.getPartition());
+        return beginManual(topology, partition, expected, Optional.of(from), Optional.of(to), false, now);
+    }
+
+    private static TopologyBuilder addReplica(Topology topology, AddReplicaRequest add, ByAdmin now) {
+        Validation.checkPartition(add.getTable(), add.getPartition());
+        NodeId to = Validation.nodeId(topology, "node", add.getNode());
+        var expected = Validation.expectedEpoch(topology, add.hasExpectedEpoch(), add.getExpectedEpoch());
+        var partition = Validation.partition(topology, add.getTable(), add.getPartition());
+        return beginManual(topology, partition, expected, Optional.empty(), Optional.of(to), add.getLearner(), now);
+    }
+
+    private static TopologyBuilder removeReplica(Topology topology, RemoveReplicaRequest remove, ByAdmin now) {
+        Validation.checkPartition(remove.getTable(), remove.getPartition());
+        NodeId from = Validation.nodeId(topology, "node", remove.getNode());
+        var expected = Validation.expectedEpoch(topology, remove.hasExpectedEpoch(), remove.getExpectedEpoch());
+        var partition = Validation.partition(topology, remove.getTable(), remove.getPartition());
+        return beginManual(topology, partition, expected, Optional.of(from), Optional.empty(), false, now);
+    }
+
+    private static TopologyBuilder cancelManual(Topology topology, CancelMigrationRequest cancel) {
+        Validation.rejectField(
+                cancel.getId() <= 0,
+                ErrorReason.MOVE_NOT_FOUND,
+                "id",
+                "there is no migration " + Long.toUnsignedString(cancel.getId())
+                        + "; ListMigrations returns those in progress");
+        return cancel(topology, cancel.getId(), false);
+    }
+
+    /**
+     * If the move changes the number of voters, the partition keeps the new number until SetTableReplicas, or until the
+     * move is cancelled. After a move of a learner, the partition keeps its learners until SetTableLearners.
+     *
+     * @param learner the role of an added replica
+     */
+    private static TopologyBuilder beginManual(
+            Topology topology,
+            PartitionInfo partition,
+            OptionalLong expectedEpoch,
+            Optional<NodeId> from,
+            Optional<NodeId> to,
+            boolean learner,
+            ByAdmin now) {
+        Validation.requireEpoch(topology, expectedEpoch);
+        from.ifPresent(node -> Validation.node(topology, node));
+        to.ifPresent(node -> Validation.node(topology, node));
         Move inProgress = topology.moves().byPartition().get(partition.id());
         if (inProgress != null) {
             throw new Validation.Rejected(
@@ -53,16 +115,16 @@ final class MoveRules {
                 topology.splitting().containsKey(partition.id()),
                 ErrorReason.MOVE_IN_PROGRESS,
                 Validation.name(partition.id()) + " is being split; wait until that is over");
-        checkNodes(partition, command.from(), command.to());
-        command.to().ifPresent(to -> {
-            Validation.requireUp(to, now.up());
-            Validation.requireNotDraining(Validation.node(topology, to));
+        checkNodes(partition, from, to);
+        to.ifPresent(node -> {
+            Validation.requireUp(node, now.up());
+            Validation.requireNotDraining(Validation.node(topology, node));
         });
         // A replica that moves keeps its role.
-        var role = command.to().isPresent() && command.from().isPresent()
-                ? partition.replica(command.from().get()).orElseThrow().role()
-                : command.learner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
-        var move = new PlannedMove(partition.id(), command.to(), command.from(), role, MOVE_CAUSE_MANUAL);
+        var role = to.isPresent() && from.isPresent()
+                ? partition.replica(from.get()).orElseThrow().role()
+                : learner ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
+        var move = new PlannedMove(partition.id(), to, from, role, MOVE_CAUSE_MANUAL);
         checkNumber(partition, move);
         checkQuorum(partition, move, now.up());
 
@@ -81,16 +143,6 @@ final class MoveRules {
     }
 
     private static void checkNodes(PartitionInfo partition, Optional<NodeId> from, Optional<NodeId> to) {
-        Validation.rejectIf(
-                from.isEmpty() && to.isEmpty(),
-                ErrorReason.NODE_NOT_FOUND,
-                "no node is named; name the node that loses its replica of " + Validation.name(partition.id())
-                        + ", the node that gets one, or both");
-        Validation.rejectIf(
-                from.equals(to),
-                ErrorReason.ALREADY_A_REPLICA,
-                "a node cannot give its replica of " + Validation.name(partition.id())
-                        + " to itself; name another one");
         from.ifPresent(node -> Validation.requireReplica(partition, node));
         to.flatMap(partition::replica).ifPresent(held -> {
             throw new Validation.Rejected(
@@ -174,7 +226,7 @@ final class MoveRules {
             checkNodes(partition, move.from(), move.to());
             checkNumber(partition, move);
             move.to().ifPresent(to -> Validation.requireNotDraining(Validation.node(topology, to)));
-            return votersAfter(partition, move) > 0;
+            return !move.from().equals(move.to()) && votersAfter(partition, move) > 0;
         } catch (Validation.Rejected unfit) {
             return false;
         }

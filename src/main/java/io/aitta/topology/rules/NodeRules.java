@@ -3,8 +3,12 @@ package io.aitta.topology.rules;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.topology.AdminCommand;
+import io.aitta.proto.v1.RemoveNodeRequest;
+import io.aitta.proto.v1.SetNodeWeightRequest;
+import io.aitta.proto.v1.SetNodeZoneRequest;
+import io.aitta.proto.v1.UndrainNodeRequest;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
@@ -14,19 +18,17 @@ import io.aitta.topology.balancer.UnmovableReplicas;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.regex.Pattern;
 
 /** Rules for nodes that join and leave, and for admin commands on nodes. */
 final class NodeRules {
-    private static final Pattern ZONE = Pattern.compile("[a-zA-Z0-9_.-]{1,64}");
-
     private NodeRules() {}
 
-    static void checkZone(String zone) {
-        Validation.rejectIf(
-                !ZONE.matcher(zone).matches(),
-                ErrorReason.BAD_ZONE,
-                "zone '" + zone + "' is not 1 to 64 characters of a-z, A-Z, 0-9, '-', '_' and '.'");
+    static void addTo(AdminRules rules) {
+        rules.add(SetNodeWeightRequest.class, NodeRules::setWeight);
+        rules.add(SetNodeZoneRequest.class, NodeRules::setZone);
+        rules.add(DrainNodeRequest.class, NodeRules::drain);
+        rules.add(UndrainNodeRequest.class, NodeRules::undrain);
+        rules.add(RemoveNodeRequest.class, NodeRules::remove);
     }
 
     static TopologyBuilder register(Topology topology, TopologyCommand.RegisterNode register) {
@@ -59,47 +61,54 @@ final class NodeRules {
         return next.put(node).describe("node %s joined", Descriptions.of(node));
     }
 
-    static TopologyBuilder setWeight(Topology topology, AdminCommand.SetNodeWeight set) {
-        NodeInfo node = Validation.node(topology, set.node());
-        Validation.rejectIf(
-                set.weight() < 0 || set.weight() > NodeInfo.MAX_WEIGHT,
+    private static TopologyBuilder setWeight(Topology topology, SetNodeWeightRequest set) {
+        NodeId id = Validation.nodeId(topology, "node", set.getNode());
+        Validation.rejectField(
+                set.getWeight() < 0 || set.getWeight() > NodeInfo.MAX_WEIGHT,
                 ErrorReason.BAD_WEIGHT,
-                "a node has a weight of 0 to " + NodeInfo.MAX_WEIGHT + ", not "
-                        + Integer.toUnsignedString(set.weight()));
-        return overridden(topology, node, node.withWeight(set.weight()));
+                "weight",
+                "a weight must be 0 to 10,000, not " + Integer.toUnsignedString(set.getWeight())
+                        + "; 0 means that the node gets no replicas");
+        NodeInfo node = Validation.node(topology, id);
+        return overridden(topology, node, node.withWeight(set.getWeight()));
     }
 
-    static TopologyBuilder setZone(Topology topology, AdminCommand.SetNodeZone set) {
-        NodeInfo node = Validation.node(topology, set.node());
-        checkZone(set.zone());
-        return overridden(topology, node, node.withZone(set.zone()));
+    private static TopologyBuilder setZone(Topology topology, SetNodeZoneRequest set) {
+        NodeId id = Validation.nodeId(topology, "node", set.getNode());
+        Validation.checkZone(set.getZone());
+        NodeInfo node = Validation.node(topology, id);
+        return overridden(topology, node, node.withZone(set.getZone()));
     }
 
-    static TopologyBuilder drain(Topology topology, AdminCommand.DrainNode drain, ByAdmin now) {
-        NodeInfo node = Validation.node(topology, drain.node());
-        drain.replacement().ifPresent(replacement -> checkReplacement(topology, drain, replacement, now.up()));
+    private static TopologyBuilder drain(Topology topology, DrainNodeRequest drain, ByAdmin now) {
+        NodeId id = Validation.nodeId(topology, "node", drain.getNode());
+        Optional<NodeId> replacement = drain.getReplacement().isEmpty()
+                ? Optional.empty()
+                : Optional.of(Validation.nodeId(topology, "replacement", drain.getReplacement()));
+        Validation.rejectField(
+                replacement.equals(Optional.of(id)),
+                ErrorReason.BAD_OPTION,
+                "replacement",
+                "node " + id + " cannot be replaced by itself; name another one");
+        NodeInfo node = Validation.node(topology, id);
+        replacement.ifPresent(other -> checkReplacement(topology, other, now.up()));
         boolean somebody = topology.nodes().stream()
                 .anyMatch(other -> !other.equals(node) && now.up().contains(other.id()) && other.takesReplicas());
         Validation.rejectIf(
                 !somebody,
                 ErrorReason.NOT_ENOUGH_NODES,
-                "node " + drain.node() + " is the last one that can hold replicas; start another one first, or undrain"
+                "node " + id + " is the last one that can hold replicas; start another one first, or undrain"
                         + " one (it must be up and have a weight above 0)");
         Topology after =
                 topology.toBuilder().put(node.drained(Optional.empty())).preview();
         UnmovableReplicas.added(topology, after, now.up()).ifPresent(unmovable -> {
-            throw new Validation.Rejected(ErrorReason.NOT_ENOUGH_NODES, unmovableMessage(drain.node(), unmovable));
+            throw new Validation.Rejected(ErrorReason.NOT_ENOUGH_NODES, unmovableMessage(id, unmovable));
         });
-        return overridden(topology, node, node.drained(drain.replacement()));
+        return overridden(topology, node, node.drained(replacement));
     }
 
-    private static void checkReplacement(
-            Topology topology, AdminCommand.DrainNode drain, NodeId replacement, Set<NodeId> up) {
+    private static void checkReplacement(Topology topology, NodeId replacement, Set<NodeId> up) {
         NodeInfo node = Validation.node(topology, replacement);
-        Validation.rejectIf(
-                replacement.equals(drain.node()),
-                ErrorReason.NOT_ENOUGH_NODES,
-                "node " + replacement + " cannot take its own place; name another node, or none");
         Validation.requireUp(replacement, up);
         Validation.requireNotDraining(node);
         Validation.rejectIf(
@@ -129,13 +138,14 @@ final class NodeRules {
                         + table + " " + fewer);
     }
 
-    static TopologyBuilder undrain(Topology topology, AdminCommand.UndrainNode undrain) {
-        NodeInfo node = Validation.node(topology, undrain.node());
+    private static TopologyBuilder undrain(Topology topology, UndrainNodeRequest undrain) {
+        NodeInfo node = Validation.node(topology, Validation.nodeId(topology, "node", undrain.getNode()));
         return overridden(topology, node, node.undrained());
     }
 
-    static TopologyBuilder remove(Topology topology, AdminCommand.RemoveNode remove, ByAdmin now) {
-        NodeId id = remove.node();
+    /** With {@code force}, a node that is down is declared lost, and removed when all its replicas are replaced. */
+    private static TopologyBuilder remove(Topology topology, RemoveNodeRequest remove, ByAdmin now) {
+        NodeId id = Validation.nodeId(topology, "node", remove.getNode());
         NodeInfo node = Validation.node(topology, id);
         Validation.rejectIf(
                 topology.nodes().size() == 1,
@@ -146,7 +156,7 @@ final class NodeRules {
             return withBalance(topology, topology.toBuilder().remove(id).describe("node %s was removed", id), true);
         }
         Validation.rejectIf(
-                !remove.force(),
+                !remove.getForce(),
                 ErrorReason.NODE_NOT_EMPTY,
                 "node " + id + " holds " + held + " replica(s); drain it and wait until it is empty, or use --force if"
                         + " it is gone for good");

@@ -3,8 +3,9 @@ package io.aitta.topology.rules;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RecoverPartitionRequest;
+import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Move;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Preference;
@@ -26,6 +27,11 @@ import java.util.stream.Stream;
 /** Rules for primaries: reports of new ones, preferred ones, and recovery when a majority is lost. */
 final class PrimaryRules {
     private PrimaryRules() {}
+
+    static void addTo(AdminRules rules) {
+        rules.add(TransferPrimaryRequest.class, PrimaryRules::transfer);
+        rules.add(RecoverPartitionRequest.class, PrimaryRules::recover);
+    }
 
     /**
      * Accepts reports of new primaries. Reports for unknown partitions, from other nodes or with old terms change
@@ -54,11 +60,13 @@ final class PrimaryRules {
         return next;
     }
 
-    static TopologyBuilder preferOne(Topology topology, AdminCommand.PreferPrimary command, ByAdmin now) {
-        PartitionInfo partition = Validation.partition(topology, command.table(), command.partition());
-        var next = prefer(
-                topology, new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), command.node()))));
-        Validation.requireUp(command.node(), now.up());
+    /** Makes the node's replica the first in the partition's order of preference. The reconciler does the transfer. */
+    private static TopologyBuilder transfer(Topology topology, TransferPrimaryRequest transfer, ByAdmin now) {
+        Validation.checkPartition(transfer.getTable(), transfer.getPartition());
+        NodeId node = Validation.nodeId(topology, "node", transfer.getNode());
+        PartitionInfo partition = Validation.partition(topology, transfer.getTable(), transfer.getPartition());
+        var next = prefer(topology, new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), node))));
+        Validation.requireUp(node, now.up());
         return next;
     }
 
@@ -88,9 +96,11 @@ final class PrimaryRules {
         return next;
     }
 
-    static TopologyBuilder recover(Topology topology, AdminCommand.RecoverPartition recover, ByAdmin now) {
-        PartitionInfo partition = Validation.partition(topology, recover.table(), recover.partition());
-        for (NodeId survivor : recover.survivors()) {
+    /** The node that gets a request without survivors chooses one, by the logs that the replicas report. */
+    private static TopologyBuilder recover(Topology topology, RecoverPartitionRequest recover, ByAdmin now) {
+        List<NodeId> named = namedSurvivors(topology, recover);
+        PartitionInfo partition = Validation.partition(topology, recover.getTable(), recover.getPartition());
+        for (NodeId survivor : named) {
             Validation.node(topology, survivor);
             Validation.requireReplica(partition, survivor);
             Validation.requireUp(survivor, now.up());
@@ -98,7 +108,7 @@ final class PrimaryRules {
         List<NodeId> holders =
                 partition.replicas().stream().map(ReplicaInfo::node).toList();
         Validation.rejectIf(
-                recover.survivors().isEmpty(),
+                named.isEmpty(),
                 ErrorReason.NOT_A_REPLICA,
                 Validation.name(partition.id()) + " cannot be recovered without a survivor; name a node that is up: "
                         + namesOfUp(holders, now.up()));
@@ -115,10 +125,9 @@ final class PrimaryRules {
                         + namesOfUp(partition.voters(), now.up()) + " of " + Validation.names(partition.voters())
                         + ") and needs no recovery");
         // The survivors keep their order of preference.
-        List<NodeId> survivors =
-                holders.stream().filter(recover.survivors()::contains).toList();
+        List<NodeId> survivors = holders.stream().filter(named::contains).toList();
         var next = topology.toBuilder()
-                .put(Validation.table(topology, recover.table()).afterRecovery());
+                .put(Validation.table(topology, recover.getTable()).afterRecovery());
         if (move != null) {
             MoveRules.restoreReplicasWanted(topology, next, move);
             String why = "the partition was recovered with " + Validation.names(survivors) + " alone";
@@ -132,6 +141,24 @@ final class PrimaryRules {
                                 "%s continues with %s alone: data that only its other replicas had is lost",
                                 Descriptions.of(id), Descriptions.nodes(survivors)));
         return next;
+    }
+
+    private static List<NodeId> namedSurvivors(Topology topology, RecoverPartitionRequest recover) {
+        Validation.checkPartition(recover.getTable(), recover.getPartition());
+        var named = recover.getSurvivorsList().stream()
+                .map(survivor -> Validation.nodeId(topology, "survivors", survivor))
+                .toList();
+        Validation.rejectField(
+                named.size() > TopologyState.MAX_REPLICAS || Set.copyOf(named).size() < named.size(),
+                ErrorReason.BAD_OPTION,
+                "survivors",
+                "name each surviving replica once, or none to choose the one with the most complete log");
+        Validation.rejectField(
+                !recover.getAcceptLoss(),
+                ErrorReason.BAD_OPTION,
+                "accept_loss",
+                "data that only the lost replicas had will be lost; confirm it with accept_loss = true");
+        return named;
     }
 
     private static String namesOfUp(List<NodeId> nodes, Set<NodeId> up) {

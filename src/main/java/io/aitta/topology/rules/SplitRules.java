@@ -3,7 +3,7 @@ package io.aitta.topology.rules;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.topology.AdminCommand;
+import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.topology.ClusterLimits;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
@@ -23,10 +23,20 @@ import java.util.stream.Stream;
 final class SplitRules {
     private SplitRules() {}
 
-    static TopologyBuilder request(Topology topology, AdminCommand.SplitTable split) {
-        String name = split.name();
-        TableInfo table = Validation.ordinaryTable(topology, name, "split");
-        int wanted = split.partitions().orElse(table.partitions());
+    static void addTo(AdminRules rules) {
+        rules.add(SplitTableRequest.class, SplitRules::request);
+    }
+
+    private static TopologyBuilder request(Topology topology, SplitTableRequest split) {
+        String name = split.getName();
+        Validation.checkOrdinaryTableName(name);
+        Validation.rejectField(
+                !split.hasPartitions() && !split.getCancel(),
+                ErrorReason.BAD_PARTITIONS,
+                "partitions",
+                "set the number of partitions, or cancel");
+        TableInfo table = Validation.table(topology, name);
+        int wanted = split.getCancel() ? table.partitions() : split.getPartitions();
         Validation.rejectIf(
                 !table.isSharded(),
                 ErrorReason.BAD_PARTITIONS,

@@ -4,8 +4,17 @@ import static io.aitta.topology.rules.Descriptions.count;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.topology.AdminCommand;
+import io.aitta.proto.v1.PauseBalancingRequest;
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.RebalanceRequest;
+import io.aitta.proto.v1.RedisMode;
+import io.aitta.proto.v1.SetTableLearnersRequest;
+import io.aitta.proto.v1.SetTableReplicasRequest;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.topology.ClusterLimits;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -23,43 +32,59 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
-import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /** Rules for creating, changing and dropping tables, and for their numbers of replicas. */
 final class TableRules {
-    private static final Pattern TABLE_NAME = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
-
     private TableRules() {}
+
+    static void addTo(AdminRules rules) {
+        rules.add(CreateTableRequest.class, TableRules::create);
+        rules.add(AlterTableRequest.class, TableRules::alter);
+        rules.add(DropTableRequest.class, TableRules::drop);
+        rules.add(SetTableReplicasRequest.class, TableRules::setReplicas);
+        rules.add(SetTableLearnersRequest.class, TableRules::setLearners);
+        rules.add(RebalanceRequest.class, TableRules::rebalance);
+        rules.add(PauseBalancingRequest.class, TableRules::pauseBalancing);
+    }
 
     // ---- creating, altering, dropping ---------------------------------------------------------------------------
 
-    static TopologyBuilder create(Topology topology, AdminCommand.CreateTable create, ByAdmin now) {
-        String name = create.name();
-        int partitions = create.partitions().orElse(1);
-        Validation.rejectIf(!TABLE_NAME.matcher(name).matches(), ErrorReason.BAD_TABLE_NAME, badName(name));
+    private static TopologyBuilder create(Topology topology, CreateTableRequest create, ByAdmin now) {
+        String name = create.getName();
+        int partitions = create.hasPartitions() ? create.getPartitions() : 1;
+        Validation.checkOrdinaryTableName(name);
+        Validation.rejectField(
+                partitions < 1 || partitions > TopologyState.MAX_PARTITIONS,
+                ErrorReason.BAD_PARTITIONS,
+                "partitions",
+                Integer.toUnsignedString(partitions) + " partitions: a table has 1 to " + TopologyState.MAX_PARTITIONS
+                        + "; leave it out to start with one");
+        Validation.rejectField(
+                create.getSinglePartition() && partitions > 1,
+                ErrorReason.BAD_PARTITIONS,
+                "partitions",
+                "a single-partition table cannot have more partitions");
+        if (create.hasReplicas()) {
+            checkReplicas("replicas", create.getReplicas(), 1, "; leave it out for the cluster's default");
+        }
+        checkOptions(create.getOptions());
         Validation.rejectIf(
                 topology.table(name).isPresent(),
                 ErrorReason.TABLE_EXISTS,
                 "table '" + name + "' exists already; drop it first or choose another name");
-        Validation.rejectIf(
-                partitions < 1 || partitions > TopologyState.MAX_PARTITIONS,
-                ErrorReason.BAD_PARTITIONS,
-                "a table has 1 to " + TopologyState.MAX_PARTITIONS + " partitions, not "
-                        + Integer.toUnsignedString(partitions));
-        create.replicas().ifPresent(TableRules::checkReplicas);
 
         List<Placement.Candidate> usable = topology.nodes().stream()
                 .filter(usable(now.up()))
                 .map(node -> candidate(topology, node))
                 .toList();
-        int wanted = create.replicas().orElse(now.defaultReplicas());
+        int wanted = create.hasReplicas() ? create.getReplicas() : now.defaultReplicas();
         // Without a requested number, the table gets as many replicas as possible now, and the others when there are
         // nodes for them.
-        int placed = create.replicas().isPresent() ? wanted : Math.max(1, Math.min(wanted, usable.size()));
+        int placed = create.hasReplicas() ? wanted : Math.max(1, Math.min(wanted, usable.size()));
         var table = new TableInfo(name, topology.epoch().next(), partitions, wanted)
-                .withOptions(create.options())
-                .withSharded(create.partitions().isPresent());
+                .withOptions(create.getOptions())
+                .withSharded(!create.getSinglePartition());
         checkLimits(topology, table, ErrorReason.BAD_PARTITIONS);
         checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
 
@@ -81,113 +106,150 @@ final class TableRules {
                         table.name(), count(table.partitions(), "partition"), count(table.replicas(), "replica"));
     }
 
-    static TopologyBuilder alter(Topology topology, AdminCommand.AlterTable alter) {
-        TableInfo table = Validation.ordinaryTable(topology, alter.name(), "altered");
-        TableInfo altered = table.withOptions(alter.options());
+    private static TopologyBuilder alter(Topology topology, AlterTableRequest alter) {
+        Validation.checkOrdinaryTableName(alter.getName());
+        Validation.rejectField(
+                alter.getOptions().equals(TableOptions.getDefaultInstance()) && !alter.getSharded(),
+                ErrorReason.BAD_OPTION,
+                "options",
+                "nothing to alter; give sharded, default_time_to_live_millis, default_read_consistency, redis_mode or"
+                        + " max_value_bytes");
+        checkOptions(alter.getOptions());
+        TableInfo table = Validation.table(topology, alter.getName());
+        TableInfo altered = table.withOptions(alter.getOptions());
         var next = topology.toBuilder();
         if (!altered.equals(table)) {
             next.put(altered).describe("table '%s' has new options", table.name());
         }
-        if (alter.sharded() && !table.isSharded()) {
+        if (alter.getSharded() && !table.isSharded()) {
             next.put(altered.withSharded(true)).describe("table '%s' became sharded", table.name());
         }
         return next;
     }
 
-    static TopologyBuilder drop(Topology topology, AdminCommand.DropTable drop) {
-        Validation.ordinaryTable(topology, drop.name(), "dropped");
-        return topology.toBuilder().drop(drop.name()).describe("table '%s' was dropped", drop.name());
+    /** The limit of {@code max_value_bytes} is a setting, so the node that gets the request checks it. */
+    private static void checkOptions(TableOptions options) {
+        Validation.rejectField(
+                !options.getKeyspaceEvents().matches("[Ag$lshzxeKEtmdn]{0,64}"),
+                ErrorReason.BAD_OPTION,
+                "options.keyspace_events",
+                "invalid event class character; use 'Ag$lshzxeKEtmdn'");
+        Validation.rejectField(
+                options.getDefaultTimeToLiveMillis() < 0,
+                ErrorReason.BAD_OPTION,
+                "options.default_time_to_live_millis",
+                Long.toUnsignedString(options.getDefaultTimeToLiveMillis())
+                        + " ms is too large; 0 means that values never expire");
+        Validation.rejectField(
+                options.getDefaultReadConsistency() == ReadConsistency.UNRECOGNIZED
+                        || options.hasDefaultReadConsistency() && options.getDefaultReadConsistencyValue() == 0,
+                ErrorReason.BAD_OPTION,
+                "options.default_read_consistency",
+                "it must be READ_CONSISTENCY_STRONG, READ_CONSISTENCY_SESSION or READ_CONSISTENCY_EVENTUAL");
+        Validation.rejectField(
+                options.getRedisMode() == RedisMode.UNRECOGNIZED
+                        || options.hasRedisMode() && options.getRedisModeValue() == 0,
+                ErrorReason.BAD_OPTION,
+                "options.redis_mode",
+                "it must be REDIS_MODE_AUTO, REDIS_MODE_CLUSTER or REDIS_MODE_STANDALONE");
+    }
+
+    private static TopologyBuilder drop(Topology topology, DropTableRequest drop) {
+        Validation.checkOrdinaryTableName(drop.getName());
+        Validation.table(topology, drop.getName());
+        return topology.toBuilder().drop(drop.getName()).describe("table '%s' was dropped", drop.getName());
     }
 
     // ---- numbers of replicas ------------------------------------------------------------------------------------
 
-    static TopologyBuilder setReplicas(Topology topology, AdminCommand.SetReplicas set, ByAdmin now) {
-        boolean isMeta = set.table().equals(TopologyState.META_TABLE);
+    /** Also replaces the numbers of single partitions. */
+    private static TopologyBuilder setReplicas(Topology topology, SetTableReplicasRequest set, ByAdmin now) {
+        Validation.checkTableName(set.getTable());
+        checkReplicas("replicas", set.getReplicas(), 1, "");
+        boolean isMeta = set.getTable().equals(TopologyState.META_TABLE);
         TableInfo table = isMeta
-                ? Validation.table(topology, set.table())
-                : Validation.ordinaryTable(topology, set.table(), "changed");
-        checkReplicas(set.replicas());
+                ? Validation.table(topology, set.getTable())
+                : Validation.ordinaryTable(topology, set.getTable(), "changed");
         Validation.rejectIf(
-                isMeta && set.replicas() % 2 == 0,
+                isMeta && set.getReplicas() % 2 == 0,
                 ErrorReason.BAD_REPLICAS,
-                "table '_meta' has 1, 3, 5 or 7 replicas, not " + set.replicas()
+                "table '_meta' has 1, 3, 5 or 7 replicas, not " + set.getReplicas()
                         + "; an odd number tolerates as many failures with fewer replicas");
         // Fewer replicas need no additional nodes.
-        if (set.replicas() > table.replicas()) {
+        if (set.getReplicas() > table.replicas()) {
             List<NodeId> nodes = topology.nodes().stream()
                     .filter(usable(now.up()))
                     .map(NodeInfo::id)
                     .toList();
-            checkNodes(set.table(), set.replicas(), nodes);
-            checkLimits(topology, table.withReplicas(set.replicas()), ErrorReason.BAD_REPLICAS);
+            checkNodes(set.getTable(), set.getReplicas(), nodes);
+            checkLimits(topology, table.withReplicas(set.getReplicas()), ErrorReason.BAD_REPLICAS);
         }
         var next = topology.toBuilder();
         List<PartitionInfo> partitions = topology.partitionsOf(table.name());
         var reset = partitions.stream()
                 .map(partition -> partition.withReplicasWanted(0))
                 .toList();
-        if (table.replicas() == set.replicas() && reset.equals(partitions)) {
+        if (table.replicas() == set.getReplicas() && reset.equals(partitions)) {
             return next;
         }
         topology.moves().inProgress().stream()
                 .filter(move -> move.partition().table().equals(table.name()))
                 .forEach(move -> next.put(move.withReplicasBefore(OptionalInt.empty())));
-        return next.put(table.withReplicas(set.replicas()), reset)
-                .describe("table '%s' wants %s of each partition", table.name(), count(set.replicas(), "replica"));
+        return next.put(table.withReplicas(set.getReplicas()), reset)
+                .describe("table '%s' wants %s of each partition", table.name(), count(set.getReplicas(), "replica"));
     }
 
-    static TopologyBuilder setLearners(Topology topology, AdminCommand.SetLearners set) {
-        TableInfo table = Validation.ordinaryTable(topology, set.table(), "given learners");
-        NodeRules.checkZone(set.zone());
-        Validation.rejectIf(
-                set.count() < 0 || set.count() > TopologyState.MAX_REPLICAS,
-                ErrorReason.BAD_REPLICAS,
-                "a partition has 0 to " + TopologyState.MAX_REPLICAS + " learners in a zone, not "
-                        + Integer.toUnsignedString(set.count()));
-        int before = table.learners().getOrDefault(set.zone(), 0);
-        if (set.count() > before) {
+    private static TopologyBuilder setLearners(Topology topology, SetTableLearnersRequest set) {
+        Validation.checkTableName(set.getTable());
+        Validation.checkZone(set.getZone());
+        checkReplicas("count", set.getCount(), 0, " learners in a zone");
+        TableInfo table = Validation.ordinaryTable(topology, set.getTable(), "given learners");
+        int before = table.learners().getOrDefault(set.getZone(), 0);
+        if (set.getCount() > before) {
             checkNodesInZone(topology, set);
-            checkLimits(topology, table.withLearners(set.zone(), set.count()), ErrorReason.BAD_REPLICAS);
+            checkLimits(topology, table.withLearners(set.getZone(), set.getCount()), ErrorReason.BAD_REPLICAS);
         }
         var next = topology.toBuilder();
         List<PartitionInfo> partitions = topology.partitionsOf(table.name());
         var reset = partitions.stream()
                 .map(partition -> partition.withKeepsLearners(false))
                 .toList();
-        if (set.count() == before && reset.equals(partitions)) {
+        if (set.getCount() == before && reset.equals(partitions)) {
             return next;
         }
-        return next.put(table.withLearners(set.zone(), set.count()), reset)
+        return next.put(table.withLearners(set.getZone(), set.getCount()), reset)
                 .describe(
                         "table '%s' wants %s of each partition in zone '%s'",
-                        table.name(), count(set.count(), "learner"), set.zone());
+                        table.name(), count(set.getCount(), "learner"), set.getZone());
     }
 
-    private static void checkNodesInZone(Topology topology, AdminCommand.SetLearners set) {
+    private static void checkNodesInZone(Topology topology, SetTableLearnersRequest set) {
         var zones = new TreeSet<String>();
         topology.nodes().forEach(node -> zones.add(node.zone()));
         long there = topology.nodes().stream()
                 .filter(NodeInfo::takesReplicas)
-                .filter(node -> node.zone().equals(set.zone()))
+                .filter(node -> node.zone().equals(set.getZone()))
                 .count();
         Validation.rejectIf(
-                !zones.contains(set.zone()),
+                !zones.contains(set.getZone()),
                 ErrorReason.BAD_ZONE,
-                "no node is in zone '" + set.zone() + "'; zones with nodes: " + String.join(", ", zones));
+                "no node is in zone '" + set.getZone() + "'; zones with nodes: " + String.join(", ", zones));
         Validation.rejectIf(
-                there < set.count(),
+                there < set.getCount(),
                 ErrorReason.NOT_ENOUGH_NODES,
-                set.count() + " learner(s) of a partition need as many nodes in zone '" + set.zone()
+                set.getCount() + " learner(s) of a partition need as many nodes in zone '" + set.getZone()
                         + "'; usable nodes there (weight above 0, not being drained): " + there
                         + "; start more nodes there or ask for fewer");
     }
 
-    private static void checkReplicas(int replicas) {
-        Validation.rejectIf(
-                replicas < 1 || replicas > TopologyState.MAX_REPLICAS,
+    /** @param more the end of the message */
+    private static void checkReplicas(String field, int count, int least, String more) {
+        Validation.rejectField(
+                count < least || count > TopologyState.MAX_REPLICAS,
                 ErrorReason.BAD_REPLICAS,
-                "a partition has 1 to " + TopologyState.MAX_REPLICAS + " replicas, not "
-                        + Integer.toUnsignedString(replicas));
+                field,
+                Integer.toUnsignedString(count) + " replicas: a partition has " + least + " to "
+                        + TopologyState.MAX_REPLICAS + more);
     }
 
     private static void checkNodes(String table, int replicas, List<NodeId> usable) {
@@ -220,11 +282,13 @@ final class TableRules {
         return topology.nodes().stream().anyMatch(node -> node.takesReplicas() && !up.contains(node.id()));
     }
 
-    static TopologyBuilder rebalance(Topology topology, AdminCommand.Rebalance rebalance) {
-        Validation.requireEpoch(topology, rebalance.expectedEpoch());
-        Collection<TableInfo> tables = rebalance.table().isEmpty()
+    private static TopologyBuilder rebalance(Topology topology, RebalanceRequest rebalance) {
+        Validation.requireEpoch(
+                topology,
+                Validation.expectedEpoch(topology, rebalance.hasExpectedEpoch(), rebalance.getExpectedEpoch()));
+        Collection<TableInfo> tables = rebalance.getTable().isEmpty()
                 ? topology.tables()
-                : List.of(Validation.ordinaryTable(topology, rebalance.table().get(), "balanced"));
+                : List.of(Validation.ordinaryTable(topology, rebalance.getTable(), "balanced"));
         return setBalanceDue(topology.toBuilder(), tables, true);
     }
 
@@ -251,12 +315,12 @@ final class TableRules {
         return setBalanceDue(topology.toBuilder(), tables, false);
     }
 
-    static TopologyBuilder pauseBalancing(Topology topology, AdminCommand.PauseBalancing pause) {
+    private static TopologyBuilder pauseBalancing(Topology topology, PauseBalancingRequest pause) {
         var next = topology.toBuilder();
-        return topology.moves().balancingPaused() == pause.paused()
+        return topology.moves().balancingPaused() == pause.getPaused()
                 ? next
-                : next.pauseBalancing(pause.paused())
-                        .describe(pause.paused() ? "balancing was paused" : "balancing was resumed");
+                : next.pauseBalancing(pause.getPaused())
+                        .describe(pause.getPaused() ? "balancing was paused" : "balancing was resumed");
     }
 
     // ---- nodes for tables ---------------------------------------------------------------------------------------
@@ -274,12 +338,5 @@ final class TableRules {
                 .filter(partition -> partition.preferredPrimary().equals(node.id()))
                 .count();
         return new Placement.Candidate(node.id(), node.zone(), node.weight(), held.size(), (int) primaries);
-    }
-
-    private static String badName(String name) {
-        String reserved = name.startsWith("_") ? "; names beginning with '_' are reserved for system tables" : "";
-        return "table name '" + name
-                + "' is not 1 to 64 characters of a-z, A-Z, 0-9, '-', '_' and '.', beginning with a"
-                + " letter or a digit" + reserved;
     }
 }

@@ -3,7 +3,6 @@ package io.aitta.topology.rules;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Rejection;
@@ -24,7 +23,7 @@ import java.util.stream.Collectors;
  * The rules for changes of the topology. {@link #decide} returns the topology that follows from a command.
  *
  * <p>The rules themselves are in {@link TableRules}, {@link NodeRules}, {@link MoveRules},
- * {@link SplitRules} and {@link PrimaryRules}.
+ * {@link SplitRules} and {@link PrimaryRules}. Each adds those for admin commands to {@link AdminRules}.
  */
 public final class TopologyState {
     public static final String META_TABLE = PartitionId.META.table();
@@ -32,12 +31,7 @@ public final class TopologyState {
     /** The maximum number of voters of a partition, and of its learners in one zone. */
     public static final int MAX_REPLICAS = 7;
 
-    private interface CommandRule<O> {
-        TopologyBuilder apply(Topology topology, O adminCommand, ByAdmin now);
-    }
-
     private static final Map<Class<?>, BiFunction<Topology, TopologyCommand, TopologyBuilder>> RULES = new HashMap<>();
-    private static final Map<Class<?>, CommandRule<AdminCommand>> COMMAND_RULES = new HashMap<>();
 
     static {
         rule(TopologyCommand.BootstrapCluster.class, TopologyState::bootstrap);
@@ -51,27 +45,7 @@ public final class TopologyState {
         rule(TopologyCommand.ReportPrimaries.class, PrimaryRules::report);
         rule(TopologyCommand.PreferPrimaries.class, PrimaryRules::prefer);
         rule(TopologyCommand.ReportRecovered.class, PrimaryRules::recovered);
-        rule(
-                ByAdmin.class,
-                (topology, now) -> COMMAND_RULES.get(now.command().getClass()).apply(topology, now.command(), now));
-
-        commandRule(AdminCommand.CreateTable.class, TableRules::create);
-        commandRule(AdminCommand.AlterTable.class, TableRules::alter);
-        commandRule(AdminCommand.SplitTable.class, SplitRules::request);
-        commandRule(AdminCommand.DropTable.class, TableRules::drop);
-        commandRule(AdminCommand.SetReplicas.class, TableRules::setReplicas);
-        commandRule(AdminCommand.SetLearners.class, TableRules::setLearners);
-        commandRule(AdminCommand.Rebalance.class, TableRules::rebalance);
-        commandRule(AdminCommand.PauseBalancing.class, TableRules::pauseBalancing);
-        commandRule(AdminCommand.SetNodeWeight.class, NodeRules::setWeight);
-        commandRule(AdminCommand.SetNodeZone.class, NodeRules::setZone);
-        commandRule(AdminCommand.DrainNode.class, NodeRules::drain);
-        commandRule(AdminCommand.UndrainNode.class, NodeRules::undrain);
-        commandRule(AdminCommand.RemoveNode.class, NodeRules::remove);
-        commandRule(AdminCommand.MoveReplica.class, MoveRules::beginManual);
-        commandRule(AdminCommand.CancelMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), false));
-        commandRule(AdminCommand.PreferPrimary.class, PrimaryRules::preferOne);
-        commandRule(AdminCommand.RecoverPartition.class, PrimaryRules::recover);
+        rule(ByAdmin.class, AdminRules::apply);
     }
 
     private TopologyState() {}
@@ -80,17 +54,8 @@ public final class TopologyState {
         RULES.put(kind, (topology, command) -> rule.apply(topology, kind.cast(command)));
     }
 
-    private static <O extends AdminCommand> void commandRule(Class<O> kind, CommandRule<O> rule) {
-        COMMAND_RULES.put(kind, (topology, adminCommand, now) -> rule.apply(topology, kind.cast(adminCommand), now));
-    }
-
-    private static <O extends AdminCommand> void commandRule(
-            Class<O> kind, BiFunction<Topology, O, TopologyBuilder> rule) {
-        commandRule(kind, (topology, adminCommand, now) -> rule.apply(topology, adminCommand));
-    }
-
     static boolean knows(Class<?> kind) {
-        return RULES.containsKey(kind) || COMMAND_RULES.containsKey(kind);
+        return RULES.containsKey(kind);
     }
 
     /** Decides what a command changes. The topology itself stays as it is. */

@@ -1,5 +1,6 @@
 package io.aitta.topology.rules;
 
+import io.aitta.common.Names;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
@@ -10,27 +11,35 @@ import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import java.util.Collection;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /** Validation shared by several rules. If one fails, it throws {@link Rejected}, which aborts the rule. */
 final class Validation {
+    private static final Pattern ZONE = Pattern.compile("[A-Za-z0-9._-]{1,64}");
+
     private Validation() {}
 
     /** Aborts a rule with a rejection, which {@link TopologyState#decide} returns. It has no stack trace. */
     static final class Rejected extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        private final ErrorReason reason;
+        private final transient Rejection rejection;
 
         Rejected(ErrorReason reason, String message) {
-            super(message, null, false, false);
-            this.reason = reason;
+            this(new Rejection(reason, message));
+        }
+
+        private Rejected(Rejection rejection) {
+            super(rejection.message(), null, false, false);
+            this.rejection = rejection;
         }
 
         Rejection rejection() {
-            return new Rejection(reason, getMessage());
+            return rejection;
         }
     }
 
@@ -39,6 +48,68 @@ final class Validation {
             throw new Rejected(reason, message);
         }
     }
+
+    // ---- the fields of a request --------------------------------------------------------------------------------
+
+    /** @param wrong must not depend on the topology, because any node rejects such a request */
+    static void rejectField(boolean wrong, ErrorReason reason, String field, String message) {
+        if (wrong) {
+            throw new Rejected(new Rejection(reason, message, Optional.of(field)));
+        }
+    }
+
+    /** Accepts the names of system tables too. */
+    static void checkTableName(String name) {
+        rejectField(!Names.isTable(name), ErrorReason.BAD_TABLE_NAME, "table", Names.notATable(name));
+    }
+
+    static void checkOrdinaryTableName(String name) {
+        checkTableName(name);
+        rejectField(Names.isSystemTable(name), ErrorReason.TABLE_PROTECTED, "table", Names.protectedTable(name));
+    }
+
+    static void checkPartition(String table, int partition) {
+        checkTableName(table);
+        rejectField(
+                partition < 0 || partition >= TopologyState.MAX_PARTITIONS,
+                ErrorReason.PARTITION_NOT_FOUND,
+                "partition",
+                "there is no partition " + Integer.toUnsignedString(partition) + " in any table; they are numbered"
+                        + " from 0, and a table has " + TopologyState.MAX_PARTITIONS + " at most");
+    }
+
+    static void checkZone(String zone) {
+        rejectField(
+                !ZONE.matcher(zone).matches(),
+                ErrorReason.BAD_ZONE,
+                "zone",
+                (zone.isEmpty() ? "no zone is named" : "'" + Names.shortened(zone) + "' is not a zone name")
+                        + "; a name has 1 to 64 letters, digits, '-', '_' and '.'");
+    }
+
+    /** Checks only the form of the id. The topology is for the message. */
+    static NodeId nodeId(Topology topology, String field, String id) {
+        try {
+            return new NodeId(id);
+        } catch (IllegalArgumentException malformed) {
+            var nodes = topology.nodes().stream().map(node -> node.id().value()).toList();
+            throw new Rejected(
+                    new Rejection(ErrorReason.NODE_NOT_FOUND, Names.noSuchNode(id, nodes), Optional.of(field)));
+        }
+    }
+
+    /** Rejects an expected epoch that no topology can reach, because it exceeds the largest signed number. */
+    static OptionalLong expectedEpoch(Topology topology, boolean given, long epoch) {
+        rejectField(
+                epoch < 0,
+                ErrorReason.STALE_EPOCH,
+                "expected_epoch",
+                "the topology is at epoch " + topology.epoch() + ", not at " + Long.toUnsignedString(epoch)
+                        + "; read the topology again before you decide");
+        return given ? OptionalLong.of(epoch) : OptionalLong.empty();
+    }
+
+    // ---- the topology -------------------------------------------------------------------------------------------
 
     /** @param expected empty: any epoch */
     static void requireEpoch(Topology topology, OptionalLong expected) {

@@ -1,7 +1,9 @@
 package io.aitta.api.admin;
 
+import com.google.protobuf.Message;
 import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
+import io.aitta.common.NodeId;
 import io.aitta.config.LimitSettings;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
@@ -10,7 +12,7 @@ import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Admin;
-import io.aitta.topology.AdminCommand;
+import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
 import io.aitta.topology.reconciler.SplitSettings;
@@ -26,7 +28,7 @@ import java.util.function.Function;
  */
 public final class FakeAdmin {
     /** Admin commands that the orchestrator received, oldest first. */
-    public final List<AdminCommand> submitted = new CopyOnWriteArrayList<>();
+    public final List<Message> submitted = new CopyOnWriteArrayList<>();
 
     public volatile OrchestratorReply response = new OrchestratorReply.Done(4, 0);
     public final Function<Call, Admin> service;
@@ -47,7 +49,7 @@ public final class FakeAdmin {
                         (command, deadlineNanos) -> {
                             submitted.add(command);
                             if (response instanceof OrchestratorReply.Done
-                                    && command instanceof AdminCommand.PreferPrimary transfer) {
+                                    && command instanceof TransferPrimaryRequest transfer) {
                                 elect(transfer, view);
                             }
                             return CompletableFuture.completedFuture(response);
@@ -58,9 +60,9 @@ public final class FakeAdmin {
     }
 
     /** Makes the target the primary at once, as if the transfer had succeeded. */
-    private static void elect(AdminCommand.PreferPrimary transfer, TopologyView view) {
-        view.current().partition(transfer.table(), transfer.partition()).ifPresent(partition -> {
-            var primary = new Primary(partition.term().next(), transfer.node());
+    private static void elect(TransferPrimaryRequest transfer, TopologyView view) {
+        view.current().partition(transfer.getTable(), transfer.getPartition()).ifPresent(partition -> {
+            var primary = new Primary(partition.term().next(), new NodeId(transfer.getNode()));
 
             TestViews.offer(
                     view,

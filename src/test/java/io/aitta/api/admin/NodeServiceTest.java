@@ -5,6 +5,7 @@ import static io.aitta.api.admin.Responses.rejection;
 import static io.aitta.api.admin.Responses.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth.NodeState;
@@ -13,16 +14,15 @@ import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.TestReports;
 import io.aitta.proto.v1.DescribeNodeRequest;
-import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
 import io.aitta.proto.v1.Role;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.TopologyBuilder;
+import io.aitta.topology.rules.AdminRequests;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -47,13 +47,13 @@ class NodeServiceTest {
             .with("n004", NodeState.UP);
     private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(4, Map.of("users", 4)));
     private final TopologyMessageCache messages = new TopologyMessageCache(view, nodes);
-    private final List<AdminCommand> submitted = new ArrayList<>();
+    private final List<Message> submitted = new ArrayList<>();
     private final LiveStateCollector live = new LiveStateCollector(nodes.agents, nodes);
     private final NodeService admin = new NodeService(
-            (command, deadline) -> {
+            new AdminCommandSender(view, (command, deadline) -> {
                 submitted.add(command);
                 return CompletableFuture.completedFuture(new OrchestratorReply.Done(13, 0));
-            },
+            }),
             view,
             messages,
             live);
@@ -172,7 +172,7 @@ class NodeServiceTest {
         var removed = done(remove("n001", true, false));
         assertThat(removed.getEpoch()).isEqualTo(13);
         assertThat(removed.getLostCount()).isEqualTo(1);
-        assertThat(submitted).containsExactly(new AdminCommand.RemoveNode(N1, true));
+        assertThat(submitted).containsExactly(AdminRequests.removeNode(N1, true));
     }
 
     @Test
@@ -181,21 +181,6 @@ class NodeServiceTest {
         assertThat(rejection(() -> remove("n001", true, true)).reason()).isEqualTo(ErrorReason.NODE_IS_UP);
         assertThat(rejection(() -> remove("n009", false, true)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
         assertThat(submitted).isEmpty();
-    }
-
-    @Test
-    void a_drain_may_name_a_replacement() {
-        done(admin.drainNode(DrainNodeRequest.newBuilder().setNode("n001").build(), soon()));
-        done(admin.drainNode(
-                DrainNodeRequest.newBuilder()
-                        .setNode("n001")
-                        .setReplacement("n004")
-                        .build(),
-                soon()));
-        assertThat(submitted)
-                .containsExactly(
-                        new AdminCommand.DrainNode(N1, Optional.empty()),
-                        new AdminCommand.DrainNode(N1, Optional.of(new NodeId("n004"))));
     }
 
     private CompletionStage<RemoveNodeResponse> remove(String node, boolean force, boolean dryRun) {

@@ -7,6 +7,7 @@ import static io.aitta.partition.agent.TestReports.replica;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -35,7 +36,6 @@ import io.aitta.raft.GroupStatus.Peer;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
@@ -50,6 +50,7 @@ import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.MoveEnd;
 import io.aitta.topology.TopologyCommand.PrimaryReport;
 import io.aitta.topology.reconciler.PartitionReport;
+import io.aitta.topology.rules.AdminRequests;
 import io.aitta.topology.rules.Topologies;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -78,14 +79,14 @@ class ReplicaServiceTest {
             .with("n003", NodeState.UP)
             .with("n004", NodeState.UP);
     private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(4, Map.of("users", 4)));
-    private final List<AdminCommand> submitted = new ArrayList<>();
+    private final List<Message> submitted = new ArrayList<>();
     private final LiveStateCollector live = new LiveStateCollector(nodes.agents, nodes);
     private OrchestratorReply commandResponse = new OrchestratorReply.Done(13, 0);
     private final ReplicaService replicas = new ReplicaService(
-            (command, deadline) -> {
+            new AdminCommandSender(view, (command, deadline) -> {
                 submitted.add(command);
                 return CompletableFuture.completedFuture(commandResponse);
-            },
+            }),
             view,
             new TopologyMessageCache(view, nodes),
             live,
@@ -314,7 +315,7 @@ class ReplicaServiceTest {
         assertThat(moved.getMigration().getId()).isEqualTo(1);
         assertThat(moved.getMigration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_WAITING);
         assertThat(submitted)
-                .containsExactly(new AdminCommand.MoveReplica(
+                .containsExactly(AdminRequests.moveReplica(
                         "users", 0, Optional.of(N1), Optional.of(N4), false, OptionalLong.of(12)));
     }
 
@@ -330,7 +331,7 @@ class ReplicaServiceTest {
     @Test
     void a_transfer_completes_when_the_topology_shows_it() {
         var transfer = replicas.transferPrimary(transferTo("n002"), soon()).toCompletableFuture();
-        assertThat(submitted).containsExactly(new AdminCommand.PreferPrimary("users", 0, N2));
+        assertThat(submitted).containsExactly(AdminRequests.preferPrimary("users", 0, N2));
         assertThat(transfer).isNotDone();
         execute(new TopologyCommand.ReportPrimaries(List.of(new PrimaryReport(FIRST, new Primary(new Term(4), N2)))));
         assertThat(done(transfer).getDone()).isTrue();
@@ -363,7 +364,7 @@ class ReplicaServiceTest {
                         .setExpectedEpoch(13)
                         .build(),
                 soon()));
-        assertThat(submitted).containsExactly(new AdminCommand.Rebalance(Optional.of("users"), OptionalLong.of(13)));
+        assertThat(submitted).containsExactly(AdminRequests.rebalance(Optional.of("users"), OptionalLong.of(13)));
     }
 
     @Test
@@ -431,7 +432,7 @@ class ReplicaServiceTest {
                 .isEqualTo(ErrorReason.RECOVERY_NOT_NEEDED);
         group(N1, group, false, null, Map.of(N2, lost, N3, lost, N4, lost));
         done(replicas.recoverPartition(request, soon()));
-        assertThat(submitted).containsExactly(new AdminCommand.RecoverPartition("users", 0, List.of(N1)));
+        assertThat(submitted).containsExactly(AdminRequests.recoverPartition("users", 0, List.of(N1)));
     }
 
     @Test
@@ -460,7 +461,7 @@ class ReplicaServiceTest {
         holds("n003", TestReports.FAILED.toBuilder());
         var request = RecoverPartitionRequest.newBuilder().setTable("users").setAcceptLoss(true);
         done(replicas.recoverPartition(request.build(), soon()));
-        assertThat(submitted).containsExactly(new AdminCommand.RecoverPartition("users", 0, List.of(N2)));
+        assertThat(submitted).containsExactly(AdminRequests.recoverPartition("users", 0, List.of(N2)));
         nodes.replicas.clear();
         assertThat(rejection(() -> replicas.recoverPartition(request.build(), soon()))
                         .reason())

@@ -14,10 +14,10 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TopologyHistory;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.rules.AdminRequests;
 import io.aitta.topology.rules.Decision;
 import io.aitta.topology.rules.TopologyState;
 import java.util.ArrayList;
@@ -38,7 +38,7 @@ class TopologyServiceTest {
             List.of(NODE),
             List.of(N1),
             1,
-            new AdminCommand.CreateTable(
+            AdminRequests.createTable(
                     "users", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance()),
             3);
 
@@ -59,8 +59,8 @@ class TopologyServiceTest {
     void a_difference_holds_what_changed_and_how_it_came() {
         epochs.add(Topology.EMPTY);
         happens(BOOTSTRAP);
-        happens(new TopologyCommand.ByAdmin(new AdminCommand.SetNodeWeight(N1, 9), Set.of(N1)));
-        happens(new TopologyCommand.ByAdmin(new AdminCommand.PauseBalancing(true), Set.of(N1)));
+        happens(new TopologyCommand.ByAdmin(AdminRequests.setNodeWeight(N1, 9), Set.of(N1)));
+        happens(new TopologyCommand.ByAdmin(AdminRequests.pauseBalancing(true), Set.of(N1)));
         var diff = done(history.diffTopology(
                 DiffTopologyRequest.newBuilder().setFromEpoch(1).setToEpoch(3).build()));
         assertThat(diff.getChanges().getBaseEpoch()).isEqualTo(1);

@@ -34,7 +34,7 @@ import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.UndrainNodeRequest;
-import io.aitta.topology.AdminCommand;
+import io.aitta.topology.rules.AdminRequests;
 import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status.Code;
@@ -82,7 +82,7 @@ class AdminRejectionsTest {
         return List.of(
                 no(DescribeNodeRequest.newBuilder().setNode("n9"), "NODE_NOT_FOUND", "node", "there are: n1, n2"),
                 no(DescribeNodeRequest.newBuilder(), "NODE_NOT_FOUND", "node", "no node is named"),
-                no(DrainNodeRequest.newBuilder(), "NODE_NOT_FOUND", "node", "no node is named; there are: n1, n2"),
+                no(DrainNodeRequest.newBuilder(), "NODE_NOT_FOUND", "node", "no node is named; there are: n001"),
                 no(DrainNodeRequest.newBuilder().setNode("N 1"), "NODE_NOT_FOUND", "node", "no node 'N 1'"),
                 no(
                         DrainNodeRequest.newBuilder().setNode("n1").setReplacement("/"),
@@ -146,7 +146,7 @@ class AdminRejectionsTest {
                         RebalanceRequest.newBuilder().setExpectedEpoch(-1),
                         "STALE_EPOCH",
                         "expected_epoch",
-                        "is at epoch 3, not at 18446744073709551615"),
+                        "is at epoch 12, not at 18446744073709551615"),
                 no(migrate("default", 0, "n1", "n1"), "ALREADY_A_REPLICA", "to", "name another target"),
                 no(migrate("default", 0, "", "n1"), "NODE_NOT_FOUND", "from", "no node is named"),
                 no(migrate("default", 0, "n1", ""), "NODE_NOT_FOUND", "to", "no node is named"),
@@ -156,7 +156,7 @@ class AdminRejectionsTest {
                         migrate("default", 0, "n1", "n2").setExpectedEpoch(-7),
                         "STALE_EPOCH",
                         "expected_epoch",
-                        "is at epoch 3"),
+                        "is at epoch 12"),
                 no(AddReplicaRequest.newBuilder().setTable("default"), "NODE_NOT_FOUND", "node", "no node is named"),
                 no(
                         AddReplicaRequest.newBuilder()
@@ -288,18 +288,18 @@ class AdminRejectionsTest {
     @Test
     void a_child_that_this_node_does_not_know_yet_is_left_to_the_orchestrator() {
         call(migrate("default", 16, "n1", "n2").build());
-        assertThat(open.admin.submitted).last().isInstanceOf(AdminCommand.MoveReplica.class);
+        assertThat(open.admin.submitted).last().isInstanceOf(MigrateRequest.class);
     }
 
     @Test
     void a_plausible_request_is_left_to_the_orchestrator() {
         call(migrate("just-created", LAST, "n8", "n9").setExpectedEpoch(0).build());
-        assertThat(open.admin.submitted).last().isInstanceOf(AdminCommand.MoveReplica.class);
+        assertThat(open.admin.submitted).last().isInstanceOf(MigrateRequest.class);
         call(SetTableReplicasRequest.newBuilder()
                 .setTable("_meta")
                 .setReplicas(5)
                 .build());
-        assertThat(open.admin.submitted).last().isEqualTo(new AdminCommand.SetReplicas("_meta", 5));
+        assertThat(open.admin.submitted).last().isEqualTo(AdminRequests.setReplicas("_meta", 5));
         open.admin.response = new OrchestratorReply.Rejected(
                 ErrorReason.NOT_ENOUGH_NODES, "n1 is the last node that could hold anything");
         rejected(() -> call(DrainNodeRequest.newBuilder().setNode("n1").build()))

@@ -17,10 +17,9 @@ import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.TableOptions;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Rejection;
+import io.aitta.topology.rules.AdminRequests;
 import io.grpc.Status.Code;
-import java.util.OptionalInt;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,10 +45,7 @@ class AdminServiceTest {
                         .getEpoch())
                 .isEqualTo(5);
         assertThat(open.admin.submitted)
-                .containsExactly(
-                        new AdminCommand.CreateTable(
-                                "users", OptionalInt.of(256), OptionalInt.empty(), TableOptions.getDefaultInstance()),
-                        new AdminCommand.DropTable("users"));
+                .containsExactly(create("users").setPartitions(256).build(), AdminRequests.dropTable("users"));
     }
 
     @ParameterizedTest
@@ -173,7 +169,7 @@ class AdminServiceTest {
     void altering_a_table_changes_only_the_given_options() {
         admin.alterTable(alter(TableOptions.newBuilder().setMaxValueBytes(9)));
         assertThat(open.admin.submitted)
-                .containsExactly(new AdminCommand.AlterTable(
+                .containsExactly(AdminRequests.alterTable(
                         "t", TableOptions.newBuilder().setMaxValueBytes(9).build()));
     }
 

@@ -2,13 +2,14 @@ package io.aitta.topology.reconciler;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Message;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Halving;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
@@ -17,6 +18,7 @@ import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.balancer.DiskCapacity;
+import io.aitta.topology.rules.AdminRequests;
 import io.aitta.topology.rules.Decision;
 import io.aitta.topology.rules.TopologyState;
 import java.util.ArrayList;
@@ -63,8 +65,8 @@ final class GrowingCluster {
         return NodeInfo.unregistered(new NodeId("n" + number), "i" + number, "10.0.0." + number, 1, 2, 3, "z", 1);
     }
 
-    private static AdminCommand.CreateTable table(String name, OptionalInt partitions) {
-        return new AdminCommand.CreateTable(name, partitions, OptionalInt.empty(), TableOptions.getDefaultInstance());
+    private static CreateTableRequest table(String name, OptionalInt partitions) {
+        return AdminRequests.createTable(name, partitions, OptionalInt.empty(), TableOptions.getDefaultInstance());
     }
 
     void newOrchestrator() {
@@ -82,7 +84,7 @@ final class GrowingCluster {
         }
     }
 
-    void admin(AdminCommand command) {
+    void admin(Message command) {
         apply(new TopologyCommand.ByAdmin(command, up(), 3, 0));
     }
 

@@ -15,7 +15,6 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.MoveCause;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.Move.Outcome;
@@ -39,6 +38,7 @@ import io.aitta.topology.balancer.DiskCapacity;
 import io.aitta.topology.balancer.Planner;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.reconciler.Reconciler.Actions;
+import io.aitta.topology.rules.AdminRequests;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -500,7 +500,7 @@ class ReconcilerTest {
         decide();
         revive("n3");
         assertThat(decide().writes())
-                .containsExactly(new ByAdmin(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()), up));
+                .containsExactly(new ByAdmin(AdminRequests.rebalance(Optional.empty(), OptionalLong.empty()), up));
     }
 
     @Test
@@ -510,7 +510,7 @@ class ReconcilerTest {
         now += S;
         revive("n5");
         assertThat(decide().writes())
-                .containsExactly(new ByAdmin(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()), up));
+                .containsExactly(new ByAdmin(AdminRequests.rebalance(Optional.empty(), OptionalLong.empty()), up));
     }
 
     @Test
@@ -535,10 +535,10 @@ class ReconcilerTest {
     void aNodeThatWasDeclaredLostIsRemovedWhenItHoldsNothing() {
         kill("n5");
         override("n5", node -> node.declaredLost());
-        assertThat(decide().writes()).containsExactly(new ByAdmin(new AdminCommand.RemoveNode(node("n5"), true), up));
+        assertThat(decide().writes()).containsExactly(new ByAdmin(AdminRequests.removeNode(node("n5"), true), up));
         kill("n3");
         override("n3", node -> node.declaredLost());
-        assertThat(decide().writes()).doesNotContain(new ByAdmin(new AdminCommand.RemoveNode(node("n3"), true), up));
+        assertThat(decide().writes()).doesNotContain(new ByAdmin(AdminRequests.removeNode(node("n3"), true), up));
     }
 
     @Test

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.SlotRange;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Halving;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.rules.AdminRequests;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -48,7 +48,7 @@ class SplitPolicyTest {
     @Test
     void aCancelledRequestOnlyFinishesTheSplitsThatHaveBegun() {
         beginSplit();
-        cluster.admin(new AdminCommand.SplitTable("t", OptionalInt.empty()));
+        cluster.admin(AdminRequests.splitTable("t", OptionalInt.empty()));
         assertThat(settled()).isEqualTo(2);
         assertThat(cluster.primariesByNode().getMax()).isOne();
     }
@@ -57,10 +57,10 @@ class SplitPolicyTest {
     void neitherHalfMovesOrSplitsUntilTheChildHasAPrimary() {
         beginSplit();
         cluster.growTo(4);
-        cluster.admin(new AdminCommand.DrainNode(N1, Optional.empty()));
+        cluster.admin(AdminRequests.drainNode(N1, Optional.empty()));
         cluster.decide();
         assertThat(partitions()).hasSize(2).allMatch(half -> half.replicas().size() == 3);
-        assertThatThrownBy(() -> cluster.admin(new AdminCommand.MoveReplica(
+        assertThatThrownBy(() -> cluster.admin(AdminRequests.moveReplica(
                         "t", 1, Optional.of(N1), Optional.empty(), false, OptionalLong.empty())))
                 .hasMessageContaining("is being split");
         assertThat(settled()).isEqualTo(8);
@@ -71,11 +71,11 @@ class SplitPolicyTest {
     void bothHalvesAreRecoveredOrDroppedTogether() {
         beginSplit();
         cluster.down.addAll(List.of(N2, N3));
-        cluster.admin(new AdminCommand.RecoverPartition("t", 0, List.of(N1)));
+        cluster.admin(AdminRequests.recoverPartition("t", 0, List.of(N1)));
         assertThat(partitions())
                 .hasSize(2)
                 .allMatch(half -> half.recovering() && half.voters().equals(List.of(N1)));
-        cluster.admin(new AdminCommand.DropTable("t"));
+        cluster.admin(AdminRequests.dropTable("t"));
         assertThat(cluster.topology.splitting()).isEmpty();
     }
 
@@ -84,9 +84,9 @@ class SplitPolicyTest {
         cluster.create("t", 900 * MIB);
         assertThat(settled()).isOne();
         cluster.tableBytes.putAll(Map.of("t", 3 * GIB, "default", 3 * GIB));
-        cluster.admin(new AdminCommand.PauseBalancing(true));
+        cluster.admin(AdminRequests.pauseBalancing(true));
         assertThat(settled()).isOne();
-        cluster.admin(new AdminCommand.PauseBalancing(false));
+        cluster.admin(AdminRequests.pauseBalancing(false));
         assertThat(settled()).isEqualTo(4);
         assertThat(cluster.topology.partitionsOf("default")).hasSize(1);
     }
@@ -199,7 +199,7 @@ class SplitPolicyTest {
     }
 
     private void request(int partitions) {
-        cluster.admin(new AdminCommand.SplitTable("t", OptionalInt.of(partitions)));
+        cluster.admin(AdminRequests.splitTable("t", OptionalInt.of(partitions)));
     }
 
     /** Lets the primaries report this, as measured before any split. */

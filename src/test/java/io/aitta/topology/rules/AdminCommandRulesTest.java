@@ -2,10 +2,10 @@ package io.aitta.topology.rules;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
@@ -33,7 +33,7 @@ class AdminCommandRulesTest {
 
     @Test
     void aCommandForAPartitionResolvesItsPermanentId() {
-        assertThat(decide(new AdminCommand.PreferPrimary("t", 1, N2)))
+        assertThat(decide(AdminRequests.preferPrimary("t", 1, N2)))
                 .isInstanceOfSatisfying(Decision.Changed.class, changed -> assertThat(
                                 changed.next().partition(PARTITION).map(PartitionInfo::preferredPrimary))
                         .contains(N2));
@@ -41,34 +41,40 @@ class AdminCommandRulesTest {
 
     @Test
     void whatIsNotThereIsNamed() {
-        assertRejected(new AdminCommand.PreferPrimary("u", 0, N1), ErrorReason.TABLE_NOT_FOUND, "'u'");
-        assertRejected(new AdminCommand.PreferPrimary("t", 2, N1), ErrorReason.PARTITION_NOT_FOUND, "0 to 1, not 2");
+        assertRejected(AdminRequests.preferPrimary("u", 0, N1), ErrorReason.TABLE_NOT_FOUND, "'u'");
+        assertRejected(AdminRequests.preferPrimary("t", 2, N1), ErrorReason.PARTITION_NOT_FOUND, "0 to 1, not 2");
         assertRejected(
-                new AdminCommand.RecoverPartition("t", -1, List.of(N1)), ErrorReason.PARTITION_NOT_FOUND, "not -1");
-        assertRejected(new AdminCommand.PreferPrimary("t", 1, N3), ErrorReason.NOT_A_REPLICA, "n3");
-        assertRejected(new AdminCommand.PreferPrimary("t", 0, N3), ErrorReason.NODE_NOT_UP, "n3");
+                AdminRequests.recoverPartition("t", -1, List.of(N1)),
+                ErrorReason.PARTITION_NOT_FOUND,
+                "no partition 4294967295");
+        assertRejected(AdminRequests.preferPrimary("t", 1, N3), ErrorReason.NOT_A_REPLICA, "n3");
+        assertRejected(AdminRequests.preferPrimary("t", 0, N3), ErrorReason.NODE_NOT_UP, "n3");
     }
 
     @Test
     void aCommandForAnotherEpochAndAnEmptyMoveAreRejected() {
         assertRejected(
-                new AdminCommand.Rebalance(Optional.empty(), OptionalLong.of(6)), ErrorReason.STALE_EPOCH, "epoch 7");
+                AdminRequests.rebalance(Optional.empty(), OptionalLong.of(6)), ErrorReason.STALE_EPOCH, "epoch 7");
         assertRejected(move(Optional.of(N1), Optional.of(N3), OptionalLong.of(-1)), ErrorReason.STALE_EPOCH, "epoch 7");
         assertRejected(
-                move(Optional.empty(), Optional.empty(), OptionalLong.empty()), ErrorReason.NODE_NOT_FOUND, "or both");
+                move(Optional.empty(), Optional.empty(), OptionalLong.empty()),
+                ErrorReason.NODE_NOT_FOUND,
+                "no node is named");
         assertRejected(
-                move(Optional.of(N1), Optional.of(N1), OptionalLong.empty()), ErrorReason.ALREADY_A_REPLICA, "itself");
+                move(Optional.of(N1), Optional.of(N1), OptionalLong.empty()),
+                ErrorReason.ALREADY_A_REPLICA,
+                "another target");
     }
 
-    private static AdminCommand move(Optional<NodeId> from, Optional<NodeId> to, OptionalLong expected) {
-        return new AdminCommand.MoveReplica("t", 1, from, to, false, expected);
+    private static Message move(Optional<NodeId> from, Optional<NodeId> to, OptionalLong expected) {
+        return AdminRequests.moveReplica("t", 1, from, to, false, expected);
     }
 
-    private static Decision decide(AdminCommand command) {
+    private static Decision decide(Message command) {
         return TopologyState.decide(TOPOLOGY, TopologyDriver.byAdmin(command, UP));
     }
 
-    private static void assertRejected(AdminCommand command, ErrorReason reason, String said) {
+    private static void assertRejected(Message command, ErrorReason reason, String said) {
         var rejection = ((Decision.Rejected) decide(command)).rejection();
         assertThat(rejection.reason()).isEqualTo(reason);
         assertThat(rejection.message()).contains(said);

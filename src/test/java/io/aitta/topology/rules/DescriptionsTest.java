@@ -3,11 +3,11 @@ package io.aitta.topology.rules;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.Move;
 import io.aitta.topology.PlannedMove;
 import io.aitta.topology.Preference;
@@ -42,41 +42,40 @@ class DescriptionsTest {
         says(
                 new TopologyCommand.RegisterNode(TopologyStateTest.node("n2", 2)),
                 "node n2 (n2:7400, zone 'z', weight 2) changed its address, zone or weight");
-        says(new AdminCommand.DrainNode(N2, Optional.of(N1)), "node n2: drained to node n1");
-        says(new AdminCommand.UndrainNode(N2), "node n2: all overrides removed");
-        says(new AdminCommand.SetNodeWeight(N2, 9), "node n2: weight 9");
-        says(new AdminCommand.SetNodeZone(N2, "east"), "node n2: weight 9, zone 'east'");
-        says(new AdminCommand.RemoveNode(N2, false), "node n2 was removed");
+        says(AdminRequests.drainNode(N2, Optional.of(N1)), "node n2: drained to node n1");
+        says(AdminRequests.undrainNode(N2), "node n2: all overrides removed");
+        says(AdminRequests.setNodeWeight(N2, 9), "node n2: weight 9");
+        says(AdminRequests.setNodeZone(N2, "east"), "node n2: weight 9, zone 'east'");
+        says(AdminRequests.removeNode(N2, false), "node n2 was removed");
     }
 
     @Test
     void ofTables() {
         says(
-                new AdminCommand.AlterTable(
+                AdminRequests.alterTable(
                         "default",
                         TableOptions.newBuilder().setDefaultTimeToLiveMillis(5).build()),
                 "table 'default' has new options");
-        says(new AdminCommand.SetReplicas("default", 2), "table 'default' wants 2 replicas of each partition");
+        says(AdminRequests.setReplicas("default", 2), "table 'default' wants 2 replicas of each partition");
         says(
-                new AdminCommand.SetLearners("default", "z", 1),
+                AdminRequests.setLearners("default", "z", 1),
                 "table 'default' wants 1 learner of each partition in zone 'z'");
         says(
                 new TopologyCommand.ReportBalanced(cluster.topology().epoch(), List.of("default")),
                 "table 'default' is balanced");
-        says(new AdminCommand.PauseBalancing(true), "balancing was paused");
-        says(new AdminCommand.DropTable("default"), "table 'default' was dropped");
+        says(AdminRequests.pauseBalancing(true), "balancing was paused");
+        says(AdminRequests.dropTable("default"), "table 'default' was dropped");
     }
 
     @Test
     void ofAMoveThatFails() {
-        cluster.accept(new AdminCommand.SetReplicas("default", 1));
+        cluster.accept(AdminRequests.setReplicas("default", 1));
         says(
-                new AdminCommand.MoveReplica(
-                        "default", 3, Optional.empty(), Optional.of(N2), false, OptionalLong.empty()),
+                AdminRequests.moveReplica("default", 3, Optional.empty(), Optional.of(N2), false, OptionalLong.empty()),
                 "migration 1 begins: a replica of default/3 comes to node n2 (manual)",
                 "default/3 wants 2 replicas");
         says(
-                new AdminCommand.CancelMove(1),
+                AdminRequests.cancelMove(1),
                 "migration 1 is being cancelled",
                 "default/3 wants as many replicas as its table");
         says(
@@ -95,18 +94,18 @@ class DescriptionsTest {
         says(
                 new TopologyCommand.ReportPromoted(List.of(new Preference(partition, N2))),
                 "the replica of default/3 on node n2 became a voter");
-        says(new AdminCommand.PreferPrimary("default", 3, N2), "default/3 prefers node n2 as its primary");
+        says(AdminRequests.preferPrimary("default", 3, N2), "default/3 prefers node n2 as its primary");
         says(
                 new TopologyCommand.ReportPrimaries(
                         List.of(new PrimaryReport(partition, new Primary(new Term(4), N2)))),
                 "node n2 is primary of default/3 in term 4");
         says(
-                TopologyDriver.byAdmin(new AdminCommand.RecoverPartition("default", 3, List.of(N1)), Set.of(N1)),
+                TopologyDriver.byAdmin(AdminRequests.recoverPartition("default", 3, List.of(N1)), Set.of(N1)),
                 "default/3 continues with node n1 alone: data that only its other replicas had is lost");
         says(new TopologyCommand.ReportRecovered(List.of(partition)), "default/3 has recovered");
     }
 
-    private void says(AdminCommand command, String... sentences) {
+    private void says(Message command, String... sentences) {
         says(TopologyDriver.byAdmin(command, cluster.up()), sentences);
     }
 

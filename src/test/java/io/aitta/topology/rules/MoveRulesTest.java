@@ -4,24 +4,24 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_EXCESS;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
+import static io.aitta.topology.rules.AdminRequests.cancelMove;
+import static io.aitta.topology.rules.AdminRequests.drainNode;
+import static io.aitta.topology.rules.AdminRequests.dropTable;
+import static io.aitta.topology.rules.AdminRequests.moveReplica;
+import static io.aitta.topology.rules.AdminRequests.recoverPartition;
+import static io.aitta.topology.rules.AdminRequests.setLearners;
+import static io.aitta.topology.rules.AdminRequests.setReplicas;
 import static io.aitta.topology.rules.TopologyDriver.byAdmin;
 import static io.aitta.topology.rules.TopologyDriver.id;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
-import io.aitta.topology.AdminCommand.CancelMove;
-import io.aitta.topology.AdminCommand.DrainNode;
-import io.aitta.topology.AdminCommand.DropTable;
-import io.aitta.topology.AdminCommand.MoveReplica;
-import io.aitta.topology.AdminCommand.RecoverPartition;
-import io.aitta.topology.AdminCommand.SetLearners;
-import io.aitta.topology.AdminCommand.SetReplicas;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.Move.Outcome;
@@ -108,24 +108,24 @@ class MoveRulesTest {
     void aMoveThatIsCancelledLeavesNothing() {
         PartitionInfo before = cluster.partition("default", 0);
         cluster.accept(migrate(0, "n1", "n4"));
-        cluster.accept(new CancelMove(1));
+        cluster.accept(cancelMove(1));
         assertThat(cluster.topology().moves().inProgress(1).orElseThrow().cancelling())
                 .isTrue();
-        cluster.unchangedBy(new CancelMove(1));
+        cluster.unchangedBy(cancelMove(1));
         cluster.accept(end(1, Outcome.CANCELLED));
         assertThat(cluster.partition("default", 0)).isEqualTo(before);
     }
 
     @Test
     void aMoveThatIsOverOrFarOrUnknownIsNotCancelled() {
-        Rejection unknown = cluster.rejected(new CancelMove(1));
+        Rejection unknown = cluster.rejected(cancelMove(1));
         assertThat(unknown.reason()).isEqualTo(ErrorReason.MOVE_NOT_FOUND);
-        assertThat(cluster.rejected(new CancelMove(0)).reason()).isEqualTo(ErrorReason.MOVE_NOT_FOUND);
+        assertThat(cluster.rejected(cancelMove(0)).reason()).isEqualTo(ErrorReason.MOVE_NOT_FOUND);
         cluster.accept(migrate(0, "n1", "n4"));
         cluster.accept(new ReportPromoted(List.of(new Preference(cluster.id("default", 0), id("n4")))));
-        assertThat(cluster.rejected(new CancelMove(1)).message()).contains("n4 is a voter already");
+        assertThat(cluster.rejected(cancelMove(1)).message()).contains("n4 is a voter already");
         cluster.accept(end(1, Outcome.DONE));
-        Rejection over = cluster.rejected(new CancelMove(1));
+        Rejection over = cluster.rejected(cancelMove(1));
         assertThat(over.reason()).isEqualTo(ErrorReason.MOVE_NOT_CANCELLABLE);
         assertThat(over.message()).contains("is over (DONE)");
     }
@@ -137,13 +137,13 @@ class MoveRulesTest {
             cluster.accept(end(i + 1, Outcome.FAILED));
         }
         assertThat(cluster.topology().moves().ended()).hasSize(Moves.ENDED_KEPT);
-        assertThat(cluster.rejected(new CancelMove(1)).reason()).isEqualTo(ErrorReason.MOVE_NOT_CANCELLABLE);
+        assertThat(cluster.rejected(cancelMove(1)).reason()).isEqualTo(ErrorReason.MOVE_NOT_CANCELLABLE);
     }
 
     @Test
     void aDroppedTableTakesItsMovesWithIt() {
         cluster.accept(migrate(0, "n1", "n4"));
-        cluster.accept(new DropTable("default"));
+        cluster.accept(dropTable("default"));
         assertThat(cluster.topology().moves().inProgress()).isEmpty();
         cluster.unchangedBy(end(1, Outcome.DONE));
     }
@@ -176,14 +176,14 @@ class MoveRulesTest {
         assertThat(wanted(0)).isZero();
 
         cluster.accept(remove(1, "n1"));
-        cluster.accept(new SetReplicas("default", 3));
+        cluster.accept(setReplicas("default", 3));
         assertThat(wanted(1)).as("forgotten").isZero();
     }
 
     @Test
     void whatIsCancelledIsWantedNoMore() {
         cluster.accept(add(0, "n4"));
-        cluster.accept(new CancelMove(1));
+        cluster.accept(cancelMove(1));
         assertThat(wanted(0)).isZero();
         cluster.accept(end(1, Outcome.CANCELLED));
         assertThat(wanted(0)).isZero();
@@ -192,7 +192,7 @@ class MoveRulesTest {
         assertThat(wanted(0)).isZero();
         cluster.accept(remove(0, "n1"));
         assertThat(wanted(0)).isEqualTo(2);
-        cluster.accept(new CancelMove(3));
+        cluster.accept(cancelMove(3));
         assertThat(wanted(0)).isZero();
     }
 
@@ -201,16 +201,16 @@ class MoveRulesTest {
         cluster.accept(remove(0, "n1"));
         cluster.accept(end(1, Outcome.DONE));
         cluster.accept(add(0, "n4"));
-        cluster.accept(new CancelMove(2));
+        cluster.accept(cancelMove(2));
         assertThat(wanted(0)).isEqualTo(2);
 
         cluster.accept(add(1, "n4"));
-        cluster.accept(new SetReplicas("default", 4));
-        cluster.accept(new CancelMove(3));
+        cluster.accept(setReplicas("default", 4));
+        cluster.accept(cancelMove(3));
         assertThat(wanted(1)).as("as the table wants since").isZero();
 
         cluster.accept(remove(2, "n1"));
-        cluster.accept(byAdmin(new RecoverPartition("default", 2, List.of(id("n3"))), cluster.upBut("n1", "n2")));
+        cluster.accept(byAdmin(recoverPartition("default", 2, List.of(id("n3"))), cluster.upBut("n1", "n2")));
         assertThat(wanted(2)).as("the move has failed").isZero();
     }
 
@@ -223,10 +223,10 @@ class MoveRulesTest {
         cluster.accept(end(2, Outcome.DONE));
 
         cluster.accept(add(0, "n4"));
-        cluster.accept(new CancelMove(3));
+        cluster.accept(cancelMove(3));
         assertThat(wanted(0)).as("two of three voters are there").isZero();
         cluster.accept(remove(1, "n4"));
-        cluster.accept(new CancelMove(4));
+        cluster.accept(cancelMove(4));
         assertThat(wanted(1)).as("four of three voters are there").isZero();
     }
 
@@ -235,7 +235,7 @@ class MoveRulesTest {
         var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), MOVE_CAUSE_REPAIR);
         cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(lost), 1));
         cluster.accept(end(1, Outcome.DONE));
-        cluster.accept(new MoveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
+        cluster.accept(moveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
         cluster.accept(end(2, Outcome.DONE));
         cluster.accept(remove(0, "n4"));
         assertThat(wanted(0)).isZero();
@@ -244,18 +244,18 @@ class MoveRulesTest {
     @Test
     void learnersThatWereChosenManuallyStayUntilTheTableGetsANewNumber() {
         cluster.accept(new TopologyCommand.ReportBalanced(cluster.topology().epoch(), List.of("default")));
-        cluster.accept(new MoveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
+        cluster.accept(moveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
         cluster.accept(end(1, Outcome.DONE));
         assertThat(planned()).isEmpty();
-        cluster.accept(new SetLearners("default", "z", 0));
+        cluster.accept(setLearners("default", "z", 0));
         assertThat(planned())
                 .containsExactly(PlannedMove.remove(cluster.id("default", 0), id("n4"), MOVE_CAUSE_EXCESS));
 
-        cluster.accept(new SetLearners("default", "z", 1));
+        cluster.accept(setLearners("default", "z", 1));
         cluster.accept(remove(0, "n4"));
         cluster.accept(end(2, Outcome.DONE));
         assertThat(planned()).hasSize(15).noneMatch(move -> move.partition().partition() == 0);
-        cluster.accept(new SetLearners("default", "z", 1));
+        cluster.accept(setLearners("default", "z", 1));
         assertThat(planned()).hasSize(16);
     }
 
@@ -269,7 +269,7 @@ class MoveRulesTest {
 
     @Test
     void aReplicaThatGoesElsewhereKeepsItsRole() {
-        cluster.accept(new MoveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
+        cluster.accept(moveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
         cluster.accept(end(1, Outcome.DONE));
         assertThat(cluster.partition("default", 0).learners()).containsExactly(id("n4"));
         assertThat(wanted(0)).isZero();
@@ -281,7 +281,7 @@ class MoveRulesTest {
 
     @Test
     void metaIsMovedLikeAnyOther() {
-        cluster.accept(new MoveReplica("_meta", 0, Optional.of(id("n1")), Optional.of(id("n4")), false, ANY_EPOCH));
+        cluster.accept(moveReplica("_meta", 0, Optional.of(id("n1")), Optional.of(id("n4")), false, ANY_EPOCH));
         cluster.accept(end(1, Outcome.DONE));
         assertThat(cluster.partition("_meta", 0).voters()).containsExactly(id("n4"), id("n2"), id("n3"));
     }
@@ -289,10 +289,10 @@ class MoveRulesTest {
     @Test
     void aMemberThatIsAddedToMetaManuallyStaysUntilAnotherOneIsRemoved() {
         cluster.accept(new TopologyCommand.ReportBalanced(cluster.topology().epoch(), List.of("default")));
-        cluster.accept(new MoveReplica("_meta", 0, NOBODY, Optional.of(id("n4")), false, ANY_EPOCH));
+        cluster.accept(moveReplica("_meta", 0, NOBODY, Optional.of(id("n4")), false, ANY_EPOCH));
         cluster.accept(end(1, Outcome.DONE));
         assertThat(planned()).isEmpty();
-        cluster.accept(new MoveReplica("_meta", 0, Optional.of(id("n1")), NOBODY, false, ANY_EPOCH));
+        cluster.accept(moveReplica("_meta", 0, Optional.of(id("n1")), NOBODY, false, ANY_EPOCH));
         cluster.accept(end(2, Outcome.DONE));
         assertThat(planned()).isEmpty();
         assertThat(cluster.partition("_meta", 0).voters()).containsExactly(id("n2"), id("n3"), id("n4"));
@@ -308,13 +308,13 @@ class MoveRulesTest {
         assertThat(reason(migrate(0, "n1", "n1"))).isEqualTo(ErrorReason.ALREADY_A_REPLICA);
         assertThat(reason(migrate(16, "n1", "n4"))).isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
         assertThat(cluster.rejected(migrate(16, "n1", "n4")).message()).contains("0 to 15, not 16");
-        assertThat(reason(new MoveReplica("none", 0, Optional.of(id("n1")), NOBODY, false, ANY_EPOCH)))
+        assertThat(reason(moveReplica("none", 0, Optional.of(id("n1")), NOBODY, false, ANY_EPOCH)))
                 .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
         var former = new Preference(new PartitionId("default", 99, 0), id("n1"));
         assertThat(reason(new PreferPrimaries(List.of(former))))
                 .as("a table of that name that was dropped")
                 .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
-        assertThat(reason(new MoveReplica("default", 0, NOBODY, NOBODY, false, ANY_EPOCH)))
+        assertThat(reason(moveReplica("default", 0, NOBODY, NOBODY, false, ANY_EPOCH)))
                 .isEqualTo(ErrorReason.NODE_NOT_FOUND);
         assertThat(reason(inEpoch(2))).isEqualTo(ErrorReason.STALE_EPOCH);
         assertThat(cluster.topology()).isSameAs(before);
@@ -330,7 +330,7 @@ class MoveRulesTest {
         assertThat(cluster.rejected(byAdmin(migrate(0, "n1", "n4"), cluster.upBut("n4")))
                         .reason())
                 .isEqualTo(ErrorReason.NODE_NOT_UP);
-        cluster.accept(new DrainNode(id("n4"), Optional.empty()));
+        cluster.accept(drainNode(id("n4"), Optional.empty()));
         assertThat(cluster.rejected(migrate(0, "n1", "n4")).message()).contains("drained");
     }
 
@@ -373,7 +373,7 @@ class MoveRulesTest {
     @Test
     void aPlanIsBegunAsFarAsItFits() {
         cluster.accept(migrate(3, "n1", "n4"));
-        cluster.accept(new DrainNode(id("n5"), Optional.empty()));
+        cluster.accept(drainNode(id("n5"), Optional.empty()));
         var plan = List.of(
                 planned(0, "n1", "n4"),
                 planned(0, "n2", "n4"),
@@ -409,16 +409,16 @@ class MoveRulesTest {
 
     @Test
     void theLearnerOfAMoveDoesNotMakeAMajorityThatPreventsARecovery() {
-        cluster.accept(new AdminCommand.CreateTable(
+        cluster.accept(AdminRequests.createTable(
                 "two", OptionalInt.of(1), OptionalInt.of(2), TableOptions.getDefaultInstance()));
         var voters = cluster.partition("two", 0).voters();
         var learner = Stream.of("n1", "n2", "n3")
                 .map(NodeId::new)
                 .filter(node -> !voters.contains(node))
                 .findFirst();
-        cluster.accept(new AdminCommand.MoveReplica("two", 0, Optional.empty(), learner, false, OptionalLong.empty()));
+        cluster.accept(moveReplica("two", 0, Optional.empty(), learner, false, OptionalLong.empty()));
         cluster.accept(new ByAdmin(
-                new AdminCommand.RecoverPartition("two", 0, List.of(voters.get(0))),
+                recoverPartition("two", 0, List.of(voters.get(0))),
                 cluster.upBut(voters.get(1).value())));
         assertThat(cluster.partition("two", 0).recovering()).isTrue();
         assertThat(cluster.topology().table("two").orElseThrow().message().getRecoveries())
@@ -460,7 +460,7 @@ class MoveRulesTest {
         return cluster.partition("default", partition).replicasWanted();
     }
 
-    private ErrorReason reason(AdminCommand adminCommand) {
+    private ErrorReason reason(Message adminCommand) {
         return cluster.rejected(adminCommand).reason();
     }
 
@@ -477,21 +477,21 @@ class MoveRulesTest {
         return PlannedMove.replace(cluster.id("default", partition), id(from), id(to), MOVE_CAUSE_MANUAL);
     }
 
-    private static MoveReplica migrate(int partition, String from, String to) {
-        return new MoveReplica("default", partition, Optional.of(id(from)), Optional.of(id(to)), false, ANY_EPOCH);
+    private static Message migrate(int partition, String from, String to) {
+        return moveReplica("default", partition, Optional.of(id(from)), Optional.of(id(to)), false, ANY_EPOCH);
     }
 
-    private static MoveReplica inEpoch(long expected) {
-        return new MoveReplica(
+    private static Message inEpoch(long expected) {
+        return moveReplica(
                 "default", 0, Optional.of(id("n1")), Optional.of(id("n4")), false, OptionalLong.of(expected));
     }
 
-    private static MoveReplica add(int partition, String to) {
-        return new MoveReplica("default", partition, NOBODY, Optional.of(id(to)), false, ANY_EPOCH);
+    private static Message add(int partition, String to) {
+        return moveReplica("default", partition, NOBODY, Optional.of(id(to)), false, ANY_EPOCH);
     }
 
-    private static MoveReplica remove(int partition, String from) {
-        return new MoveReplica("default", partition, Optional.of(id(from)), NOBODY, false, ANY_EPOCH);
+    private static Message remove(int partition, String from) {
+        return moveReplica("default", partition, Optional.of(id(from)), NOBODY, false, ANY_EPOCH);
     }
 
     private PreferPrimaries prefer(int partition, String node) {
@@ -500,7 +500,7 @@ class MoveRulesTest {
 
     private static TopologyCommand recover(List<String> survivors, Set<NodeId> up) {
         var nodes = survivors.stream().map(NodeId::new).toList();
-        return byAdmin(new RecoverPartition("default", 0, nodes), up);
+        return byAdmin(recoverPartition("default", 0, nodes), up);
     }
 
     private static EndMoves end(long id, Outcome outcome) {

@@ -2,22 +2,24 @@ package io.aitta.topology.rules;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
+import static io.aitta.topology.rules.AdminRequests.createTable;
+import static io.aitta.topology.rules.AdminRequests.drainNode;
+import static io.aitta.topology.rules.AdminRequests.removeNode;
+import static io.aitta.topology.rules.AdminRequests.setLearners;
+import static io.aitta.topology.rules.AdminRequests.setNodeWeight;
+import static io.aitta.topology.rules.AdminRequests.setNodeZone;
+import static io.aitta.topology.rules.AdminRequests.setReplicas;
+import static io.aitta.topology.rules.AdminRequests.undrainNode;
 import static io.aitta.topology.rules.TopologyDriver.byAdmin;
 import static io.aitta.topology.rules.TopologyDriver.id;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
-import io.aitta.topology.AdminCommand.CreateTable;
-import io.aitta.topology.AdminCommand.DrainNode;
-import io.aitta.topology.AdminCommand.RemoveNode;
-import io.aitta.topology.AdminCommand.SetLearners;
-import io.aitta.topology.AdminCommand.SetNodeWeight;
-import io.aitta.topology.AdminCommand.SetNodeZone;
-import io.aitta.topology.AdminCommand.SetReplicas;
-import io.aitta.topology.AdminCommand.UndrainNode;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -65,15 +67,15 @@ class NodeRulesTest {
         assertThat(cluster.table("t").balanceDue()).isFalse();
         cluster.accept(byAdmin(create("u"), cluster.upBut("n3")));
         assertThat(cluster.table("u").balanceDue()).isTrue();
-        cluster.accept(new SetNodeWeight(id("n3"), 0));
+        cluster.accept(setNodeWeight(id("n3"), 0));
         cluster.accept(byAdmin(create("v"), cluster.upBut("n3")));
         assertThat(cluster.table("v").balanceDue()).as("it gets nothing anyway").isFalse();
     }
 
     @Test
     void overridesOutliveANodesOwnSettings() {
-        cluster.accept(new SetNodeWeight(id("n1"), 7));
-        cluster.accept(new SetNodeZone(id("n1"), "east"));
+        cluster.accept(setNodeWeight(id("n1"), 7));
+        cluster.accept(setNodeZone(id("n1"), "east"));
         cluster.unchangedBy(register("n1"));
         cluster.accept(new RegisterNode(TopologyStateTest.node("n1", 3).withRedisEndpoint("n1:6379")));
         assertThat(cluster.node("n1").weight()).isEqualTo(7);
@@ -83,33 +85,32 @@ class NodeRulesTest {
 
     @Test
     void onlyAnEffectiveChangeMakesABalanceDue() {
-        cluster.accept(new SetNodeWeight(id("n1"), 1));
+        cluster.accept(setNodeWeight(id("n1"), 1));
         assertThat(cluster.table("default").balanceDue()).as("it was 1 before").isFalse();
-        cluster.accept(new SetNodeWeight(id("n1"), 2));
+        cluster.accept(setNodeWeight(id("n1"), 2));
         assertThat(cluster.table("default").balanceDue()).isTrue();
-        cluster.unchangedBy(new SetNodeWeight(id("n1"), 2));
+        cluster.unchangedBy(setNodeWeight(id("n1"), 2));
         cluster.accept(balanced("default"));
-        cluster.accept(new SetNodeZone(id("n2"), "west"));
+        cluster.accept(setNodeZone(id("n2"), "west"));
         assertThat(cluster.table("default").balanceDue()).isTrue();
     }
 
     @Test
     void weightsAndZonesOutOfRangeAndUnknownNodesAreRejected() {
-        assertThat(cluster.rejected(new SetNodeWeight(id("n9"), 1)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
-        assertThat(cluster.rejected(new SetNodeWeight(id("n9"), 1)).message()).contains("n1, n2, n3");
-        assertThat(cluster.rejected(new SetNodeWeight(id("n1"), 10_001)).reason())
-                .isEqualTo(ErrorReason.BAD_WEIGHT);
-        assertThat(cluster.rejected(new SetNodeWeight(id("n1"), -1)).message()).contains("4294967295");
-        cluster.accept(new SetNodeWeight(id("n1"), 0));
-        cluster.accept(new SetNodeWeight(id("n1"), 10_000));
-        assertThat(cluster.rejected(new SetNodeZone(id("n9"), "z")).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(cluster.rejected(setNodeWeight(id("n9"), 1)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(cluster.rejected(setNodeWeight(id("n9"), 1)).message()).contains("n1, n2, n3");
+        assertThat(cluster.rejected(setNodeWeight(id("n1"), 10_001)).reason()).isEqualTo(ErrorReason.BAD_WEIGHT);
+        assertThat(cluster.rejected(setNodeWeight(id("n1"), -1)).message()).contains("4294967295");
+        cluster.accept(setNodeWeight(id("n1"), 0));
+        cluster.accept(setNodeWeight(id("n1"), 10_000));
+        assertThat(cluster.rejected(setNodeZone(id("n9"), "z")).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "a b", "ä", "a/b", "a\n"})
     void aZoneThatIsNotOfTheRightFormIsRejected(String zone) {
-        assertThat(cluster.rejected(new SetNodeZone(id("n1"), zone)).reason()).isEqualTo(ErrorReason.BAD_ZONE);
-        assertThat(cluster.rejected(new SetNodeZone(id("n1"), "z".repeat(65))).reason())
+        assertThat(cluster.rejected(setNodeZone(id("n1"), zone)).reason()).isEqualTo(ErrorReason.BAD_ZONE);
+        assertThat(cluster.rejected(setNodeZone(id("n1"), "z".repeat(65))).reason())
                 .isEqualTo(ErrorReason.BAD_ZONE);
     }
 
@@ -124,21 +125,21 @@ class NodeRulesTest {
         assertThat(cluster.partition("t", 0).voters()).containsExactlyInAnyOrder(id("n1"), id("n3"), id("n4"));
         cluster.unchangedBy(drain("n2"));
 
-        cluster.accept(new UndrainNode(id("n2")));
+        cluster.accept(undrainNode(id("n2")));
         assertThat(cluster.node("n2")).isEqualTo(TopologyStateTest.node("n2", 1));
         assertThat(cluster.table("default").balanceDue()).isTrue();
-        cluster.unchangedBy(new UndrainNode(id("n2")));
-        assertThat(cluster.rejected(new UndrainNode(id("n9"))).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        cluster.unchangedBy(undrainNode(id("n2")));
+        assertThat(cluster.rejected(undrainNode(id("n9"))).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
     }
 
     @Test
     void theLastNodeThatCouldHoldAnythingIsNotDrained() {
         assertThat(cluster.rejected(drain("n9")).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
-        assertThat(cluster.rejected(byAdmin(new DrainNode(id("n1"), Optional.empty()), Set.of(id("n1"))))
+        assertThat(cluster.rejected(byAdmin(drainNode(id("n1"), Optional.empty()), Set.of(id("n1"))))
                         .reason())
                 .isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
-        cluster.accept(new SetNodeWeight(id("n1"), 0));
-        cluster.accept(new SetNodeWeight(id("n2"), 0));
+        cluster.accept(setNodeWeight(id("n1"), 0));
+        cluster.accept(setNodeWeight(id("n2"), 0));
         Rejection last = cluster.rejected(drain("n3"));
         assertThat(last.reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         assertThat(last.message()).contains("n3").contains("undrain");
@@ -153,10 +154,9 @@ class NodeRulesTest {
                         "node n3 cannot be drained: table 'default' wants 3 replicas of each partition, and 2 node(s)"
                                 + " would be left that can hold them (up, not being drained and with a weight above 0); start"
                                 + " another one first, or lower the number: aitta table set-replicas default 2");
-        assertThat(cluster.rejected(new DrainNode(id("n3"), Optional.of(id("n1"))))
-                        .message())
+        assertThat(cluster.rejected(drainNode(id("n3"), Optional.of(id("n1")))).message())
                 .contains("table 'default'");
-        cluster.accept(new SetReplicas("default", 2));
+        cluster.accept(setReplicas("default", 2));
         cluster.accept(drain("n3"));
         assertThat(cluster.rejected(drain("n2")).message())
                 .contains("1 node(s)")
@@ -166,12 +166,12 @@ class NodeRulesTest {
     @Test
     void aNodeThatProvidesCapacityForADrainMustBeUpAndTakeReplicas() {
         cluster.accept(register("n4"));
-        assertThat(cluster.rejected(byAdmin(new DrainNode(id("n3"), Optional.empty()), cluster.upBut("n4")))
+        assertThat(cluster.rejected(byAdmin(drainNode(id("n3"), Optional.empty()), cluster.upBut("n4")))
                         .message())
                 .contains("2 node(s)");
-        cluster.accept(new SetNodeWeight(id("n4"), 0));
+        cluster.accept(setNodeWeight(id("n4"), 0));
         assertThat(cluster.rejected(drain("n3")).message()).contains("2 node(s)");
-        cluster.accept(new SetNodeWeight(id("n4"), 1));
+        cluster.accept(setNodeWeight(id("n4"), 1));
         cluster.accept(drain("n3"));
         assertThat(cluster.rejected(drain("n4")).message())
                 .as("it holds nothing, but what n3 has is to go there")
@@ -183,8 +183,8 @@ class NodeRulesTest {
     @Test
     void replicasThatStayWhereTheyAreNeedNoCapacity() {
         cluster.accept(register("n4"));
-        cluster.accept(new SetNodeWeight(id("n1"), 0));
-        var n2IsDown = byAdmin(new DrainNode(id("n3"), Optional.empty()), cluster.upBut("n2"));
+        cluster.accept(setNodeWeight(id("n1"), 0));
+        var n2IsDown = byAdmin(drainNode(id("n3"), Optional.empty()), cluster.upBut("n2"));
         assertThat(cluster.changes(n2IsDown))
                 .as("n1 of weight 0 and n2, which is down, keep theirs")
                 .isNotEmpty();
@@ -194,18 +194,18 @@ class NodeRulesTest {
     void aTableThatIsShortOfNodesAnywayKeepsOnlyThoseNodesThatItIsOn() {
         var pair = new TopologyDriver("n1", "n2");
         assertThat(pair.table("default").replicas()).isEqualTo(3);
-        assertThat(pair.rejected(new DrainNode(id("n2"), Optional.empty())).message())
+        assertThat(pair.rejected(drainNode(id("n2"), Optional.empty())).message())
                 .contains("wants 3 replicas")
                 .endsWith("set-replicas default 1");
         pair.accept(register("n3"));
-        pair.accept(new DrainNode(id("n3"), Optional.empty()));
-        pair.accept(new UndrainNode(id("n3")));
-        pair.accept(new DrainNode(id("n2"), Optional.empty()));
+        pair.accept(drainNode(id("n3"), Optional.empty()));
+        pair.accept(undrainNode(id("n3")));
+        pair.accept(drainNode(id("n2"), Optional.empty()));
     }
 
     @Test
     void theSystemsOwnTableGoesWithFewerReplicasWhereNodesAreFewer() {
-        cluster.accept(new SetReplicas("default", 1));
+        cluster.accept(setReplicas("default", 1));
         cluster.accept(drain("n3"));
         cluster.accept(drain("n2"));
     }
@@ -213,33 +213,33 @@ class NodeRulesTest {
     @Test
     void learnersNeedAnotherNodeOfTheirZone() {
         cluster.accept(register("n4"));
-        cluster.accept(new SetNodeZone(id("n4"), "west"));
-        cluster.accept(new SetLearners("default", "west", 1));
+        cluster.accept(setNodeZone(id("n4"), "west"));
+        cluster.accept(setLearners("default", "west", 1));
         var learner = PlannedMove.add(cluster.id("default", 0), id("n4"), ReplicaInfo.Role.LEARNER, MOVE_CAUSE_FILL);
         cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(learner), 1));
         cluster.accept(new EndMoves(List.of(new MoveEnd(1, Move.Outcome.DONE, "")), 2));
         assertThat(cluster.rejected(drain("n4")).message())
                 .contains("wants 1 learner(s) of each partition in zone 'west', and 0 node(s) there")
                 .endsWith("set-learners default west 0");
-        cluster.accept(new SetLearners("default", "west", 0));
+        cluster.accept(setLearners("default", "west", 0));
         cluster.accept(drain("n4"));
     }
 
     @Test
     void aReplacementMustBeAnotherNodeThatIsUpAndTakesReplicas() {
         assertThat(replace("n1", "n9", cluster.up())).isEqualTo(ErrorReason.NODE_NOT_FOUND);
-        assertThat(replace("n1", "n1", cluster.up())).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+        assertThat(replace("n1", "n1", cluster.up())).isEqualTo(ErrorReason.BAD_OPTION);
         assertThat(replace("n1", "n2", cluster.upBut("n2"))).isEqualTo(ErrorReason.NODE_NOT_UP);
         cluster.accept(register("n4"));
         cluster.accept(register("n5"));
         cluster.accept(drain("n2"));
         assertThat(replace("n1", "n2", cluster.up())).isEqualTo(ErrorReason.NODE_NOT_UP);
-        cluster.accept(new SetNodeWeight(id("n3"), 0));
+        cluster.accept(setNodeWeight(id("n3"), 0));
         assertThat(replace("n1", "n3", cluster.up())).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
 
-        cluster.accept(new DrainNode(id("n1"), Optional.of(id("n4"))));
+        cluster.accept(drainNode(id("n1"), Optional.of(id("n4"))));
         assertThat(cluster.node("n1").replacedBy()).contains(id("n4"));
-        cluster.accept(new RemoveNode(id("n4"), false));
+        cluster.accept(removeNode(id("n4"), false));
         assertThat(cluster.node("n1"))
                 .as("a replacement that is gone is none")
                 .isEqualTo(TopologyStateTest.node("n1", 1).drained(Optional.empty()));
@@ -248,7 +248,7 @@ class NodeRulesTest {
     @Test
     void aNodeThatHoldsNothingIsRemovedAndItsDataDirectoryCannotComeBack() {
         cluster.accept(register("n4"));
-        cluster.accept(new RemoveNode(id("n4"), false));
+        cluster.accept(removeNode(id("n4"), false));
         assertThat(cluster.topology().node(id("n4"))).isEmpty();
         assertThat(cluster.topology().removed())
                 .containsExactly(RemovedNodeRecord.newBuilder()
@@ -262,7 +262,7 @@ class NodeRulesTest {
         assertThat(cluster.rejected(drain("n4")).message()).contains("removed in epoch 3");
 
         cluster.accept(new RegisterNode(NodeInfo.unregistered(id("n4"), "i-new", "n4", 1, 2, 3, "z", 1)));
-        cluster.accept(new RemoveNode(id("n4"), false));
+        cluster.accept(removeNode(id("n4"), false));
         assertThat(cluster.rejected(register("n4")).reason())
                 .as("nor after another one had its id")
                 .isEqualTo(ErrorReason.NODE_REMOVED);
@@ -270,27 +270,27 @@ class NodeRulesTest {
 
     @Test
     void aNodeThatHoldsSomethingIsNotRemovedUnlessItIsGoneForGood() {
-        Rejection full = cluster.rejected(byAdmin(new RemoveNode(id("n1"), false), cluster.upBut("n1")));
+        Rejection full = cluster.rejected(byAdmin(removeNode(id("n1"), false), cluster.upBut("n1")));
         assertThat(full.reason()).isEqualTo(ErrorReason.NODE_NOT_EMPTY);
         assertThat(full.message()).contains("17 replica(s)").contains("drain").contains("--force");
-        assertThat(cluster.rejected(new RemoveNode(id("n1"), true)).reason()).isEqualTo(ErrorReason.NODE_IS_UP);
-        assertThat(cluster.rejected(new RemoveNode(id("n9"), true)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(cluster.rejected(removeNode(id("n1"), true)).reason()).isEqualTo(ErrorReason.NODE_IS_UP);
+        assertThat(cluster.rejected(removeNode(id("n9"), true)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
 
-        cluster.accept(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
+        cluster.accept(byAdmin(removeNode(id("n1"), true), cluster.upBut("n1")));
         assertThat(cluster.node("n1")).isEqualTo(TopologyStateTest.node("n1", 1).declaredLost());
-        cluster.unchangedBy(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
+        cluster.unchangedBy(byAdmin(removeNode(id("n1"), true), cluster.upBut("n1")));
     }
 
     @Test
     void aNodeThatWasDeclaredLostIsRemovedWhenAllItHeldIsElsewhere() {
-        cluster.accept(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
+        cluster.accept(byAdmin(removeNode(id("n1"), true), cluster.upBut("n1")));
         for (PartitionInfo held : cluster.topology().partitionsOn(id("n1"))) {
             var away = PlannedMove.remove(held.id(), id("n1"), MOVE_CAUSE_REPAIR);
             cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(away), 1));
             long move = cluster.topology().moves().begun();
             cluster.accept(new EndMoves(List.of(new MoveEnd(move, Move.Outcome.DONE, "")), 2));
         }
-        cluster.accept(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
+        cluster.accept(byAdmin(removeNode(id("n1"), true), cluster.upBut("n1")));
         assertThat(cluster.topology().node(id("n1"))).isEmpty();
         assertThat(cluster.table("default").balanceDue()).isTrue();
     }
@@ -298,22 +298,22 @@ class NodeRulesTest {
     @Test
     void theLastNodeAndTheLastMemberOfMetaStay() {
         var single = new TopologyDriver("n1");
-        assertThat(single.rejected(byAdmin(new RemoveNode(id("n1"), true), Set.of()))
+        assertThat(single.rejected(byAdmin(removeNode(id("n1"), true), Set.of()))
                         .reason())
                 .isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         single.accept(register("n2"));
-        Rejection meta = single.rejected(byAdmin(new RemoveNode(id("n1"), true), Set.of(id("n2"))));
+        Rejection meta = single.rejected(byAdmin(removeNode(id("n1"), true), Set.of(id("n2"))));
         assertThat(meta.reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         assertThat(meta.message()).contains("_meta");
     }
 
     private ErrorReason replace(String node, String replacement, Set<NodeId> up) {
-        return cluster.rejected(byAdmin(new DrainNode(id(node), Optional.of(id(replacement))), up))
+        return cluster.rejected(byAdmin(drainNode(id(node), Optional.of(id(replacement))), up))
                 .reason();
     }
 
-    private DrainNode drain(String node) {
-        return new DrainNode(id(node), Optional.empty());
+    private DrainNodeRequest drain(String node) {
+        return drainNode(id(node), Optional.empty());
     }
 
     private ReportBalanced balanced(String... tables) {
@@ -324,7 +324,7 @@ class NodeRulesTest {
         return new RegisterNode(TopologyStateTest.node(node, 1));
     }
 
-    private CreateTable create(String name) {
-        return new CreateTable(name, OptionalInt.of(1), OptionalInt.empty(), TableOptions.getDefaultInstance());
+    private CreateTableRequest create(String name) {
+        return createTable(name, OptionalInt.of(1), OptionalInt.empty(), TableOptions.getDefaultInstance());
     }
 }

@@ -2,9 +2,9 @@ package io.aitta.topology.rules;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.topology.AdminCommand;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Rejection;
@@ -32,19 +32,19 @@ final class TopologyDriver {
     }
 
     /** An admin command, with the nodes that are up when it is decided. */
-    static TopologyCommand byAdmin(AdminCommand adminCommand, Set<NodeId> up) {
+    static TopologyCommand byAdmin(Message adminCommand, Set<NodeId> up) {
         return new TopologyCommand.ByAdmin(adminCommand, up, 3, NOW_MILLIS);
     }
 
-    void accept(AdminCommand adminCommand) {
+    void accept(Message adminCommand) {
         accept(byAdmin(adminCommand, up()));
     }
 
-    void unchangedBy(AdminCommand adminCommand) {
+    void unchangedBy(Message adminCommand) {
         unchangedBy(byAdmin(adminCommand, up()));
     }
 
-    Rejection rejected(AdminCommand adminCommand) {
+    Rejection rejected(Message adminCommand) {
         return rejected(byAdmin(adminCommand, up()));
     }
 

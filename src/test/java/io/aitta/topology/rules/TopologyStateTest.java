@@ -1,22 +1,25 @@
 package io.aitta.topology.rules;
 
+import static io.aitta.topology.rules.AdminRequests.alterTable;
+import static io.aitta.topology.rules.AdminRequests.createTable;
+import static io.aitta.topology.rules.AdminRequests.dropTable;
+import static io.aitta.topology.rules.AdminRequests.setLearners;
+import static io.aitta.topology.rules.AdminRequests.setReplicas;
 import static io.aitta.topology.rules.TopologyDriver.byAdmin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
+import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.AdminProto;
+import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
-import io.aitta.topology.AdminCommand;
-import io.aitta.topology.AdminCommand.AlterTable;
-import io.aitta.topology.AdminCommand.CreateTable;
-import io.aitta.topology.AdminCommand.DropTable;
-import io.aitta.topology.AdminCommand.SetLearners;
-import io.aitta.topology.AdminCommand.SetReplicas;
 import io.aitta.topology.ClusterLimits;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
@@ -94,9 +97,15 @@ class TopologyStateTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "_meta", "_mine", "-a", ".a", "a b", "a/b", "a@b", "tämä", "a\n"})
+    @ValueSource(strings = {"", "_", "-a", ".a", "a b", "a/b", "a@b", "tämä", "a\n"})
     void aTableNameThatIsNotOfTheRightFormIsRejected(String name) {
         assertThat(rejected(create(name, 1, 1)).reason()).isEqualTo(ErrorReason.BAD_TABLE_NAME);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"_meta", "_mine"})
+    void theNamesOfSystemTablesAreReserved(String name) {
+        assertThat(rejected(create(name, 1, 1)).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
     }
 
     @Test
@@ -116,7 +125,7 @@ class TopologyStateTest {
         accept(create("t", 256, 1));
         assertThat(rejected(create("u", 0, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
         accept(byAdmin(
-                new CreateTable("u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.getDefaultInstance()),
+                createTable("u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.getDefaultInstance()),
                 Set.of(id("n1"))));
         assertThat(topology.table("u").orElseThrow().partitions()).isEqualTo(1);
     }
@@ -134,7 +143,7 @@ class TopologyStateTest {
     void aNodeThatIsNotUpOrHasNoWeightGetsNothing() {
         accept(new RegisterNode(node("n4", 0)));
         var upOnly = byAdmin(
-                new CreateTable("t", OptionalInt.of(4), OptionalInt.empty(), TableOptions.getDefaultInstance()),
+                createTable("t", OptionalInt.of(4), OptionalInt.empty(), TableOptions.getDefaultInstance()),
                 Set.of(id("n1"), id("n3"), id("n4")));
         accept(upOnly);
         assertThat(topology.table("t").orElseThrow().replicas())
@@ -143,7 +152,7 @@ class TopologyStateTest {
         assertThat(topology.partitionsOf("t"))
                 .allSatisfy(partition -> assertThat(partition.voters()).containsExactlyInAnyOrder(id("n1"), id("n3")));
         assertThat(rejected(byAdmin(
-                                new CreateTable(
+                                createTable(
                                         "u", OptionalInt.of(4), OptionalInt.empty(), TableOptions.getDefaultInstance()),
                                 Set.of()))
                         .reason())
@@ -158,12 +167,11 @@ class TopologyStateTest {
                 .setMaxValueBytes(100)
                 .build();
         accept(byAdmin(
-                new CreateTable("t", OptionalInt.of(2), OptionalInt.of(1), options),
-                Set.of(id("n1"), id("n2"), id("n3"))));
+                createTable("t", OptionalInt.of(2), OptionalInt.of(1), options), Set.of(id("n1"), id("n2"), id("n3"))));
         assertThat(topology.table("t").orElseThrow().message().getOptions()).isEqualTo(options);
         var before = topology.table("t").orElseThrow();
 
-        accept(new AlterTable(
+        accept(alterTable(
                 "t",
                 TableOptions.newBuilder()
                         .setDefaultTimeToLiveMillis(0)
@@ -179,7 +187,7 @@ class TopologyStateTest {
         assertThat(TopologyState.decide(
                         topology,
                         byAdmin(
-                                new AlterTable(
+                                alterTable(
                                         "t",
                                         TableOptions.newBuilder()
                                                 .setDefaultTimeToLiveMillis(0)
@@ -192,14 +200,14 @@ class TopologyStateTest {
 
     @Test
     void unknownTablesAndTheSystemsOwnAreNotAltered() {
-        assertThat(rejected(new AlterTable(
+        assertThat(rejected(alterTable(
                                 "none",
                                 TableOptions.newBuilder()
                                         .setDefaultTimeToLiveMillis(1)
                                         .build()))
                         .reason())
                 .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
-        assertThat(rejected(new AlterTable(
+        assertThat(rejected(alterTable(
                                 "_meta",
                                 TableOptions.newBuilder()
                                         .setDefaultTimeToLiveMillis(1)
@@ -231,23 +239,23 @@ class TopologyStateTest {
             accept(create("t" + table, 1, 1));
         }
         assertThat(rejected(create("more", 1, 1)).message()).contains("more than 1000 tables");
-        accept(new DropTable("default"));
+        accept(dropTable("default"));
         accept(create("more", 1, 1));
     }
 
     @Test
     void aTableIsDroppedButNoneOfTheSystems() {
-        accept(new DropTable("default"));
+        accept(dropTable("default"));
         assertThat(topology.table("default")).isEmpty();
         assertThat(topology.partitionsOn(id("n1"))).hasSize(1);
-        assertThat(rejected(new DropTable("default")).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
-        assertThat(rejected(new DropTable("_meta")).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
+        assertThat(rejected(dropTable("default")).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(dropTable("_meta")).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
     }
 
     @Test
     void aTableMadeAgainIsAnotherOne() {
         PartitionId before = topology.table("default").orElseThrow().partition(0);
-        accept(new DropTable("default"));
+        accept(dropTable("default"));
         accept(create("default", 16, 3));
         assertThat(topology.partition(before)).isEmpty();
         assertThat(topology.partition(new PartitionId("default", 3, 0))).isPresent();
@@ -303,7 +311,7 @@ class TopologyStateTest {
                             .term())
                     .isEqualTo(new Term(7));
         }
-        accept(byAdmin(new AdminCommand.RecoverPartition("default", 0, List.of(id("n1"))), Set.of(id("n1"))));
+        accept(byAdmin(AdminRequests.recoverPartition("default", 0, List.of(id("n1"))), Set.of(id("n1"))));
         assertThat(topology.partition(first).orElseThrow().term()).isEqualTo(new Term(7));
         assertThat(changes(reports(report(first, 6, "n1")))).as("an older term").isEmpty();
         accept(reports(report(first, 8, "n1")));
@@ -330,21 +338,28 @@ class TopologyStateTest {
     @Test
     void everyCommandHasARule() {
         assertThat(TopologyCommand.class.getPermittedSubclasses()).allMatch(TopologyState::knows);
-        assertThat(AdminCommand.class.getPermittedSubclasses()).allMatch(TopologyState::knows);
+        assertThat(AdminRules.types())
+                .extracting(Class::getSimpleName)
+                .containsExactlyInAnyOrderElementsOf(
+                        AdminProto.getDescriptor().getServices().get(0).getMethods().stream()
+                                .filter(method ->
+                                        method.getOptions().getIdempotencyLevel() != IdempotencyLevel.NO_SIDE_EFFECTS)
+                                .map(method -> method.getInputType().getName())
+                                .toList());
     }
 
     @Test
     void theWantedNumberOfReplicasIsChanged() {
         accept(new RegisterNode(node("n4", 1)));
-        accept(new SetReplicas("default", 4));
+        accept(setReplicas("default", 4));
         assertThat(topology.table("default").orElseThrow().replicas()).isEqualTo(4);
-        assertThat(changes(byAdmin(new SetReplicas("default", 4), Set.of()))).isEmpty();
-        assertThat(rejected(new SetReplicas("default", 5)).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
-        assertThat(rejected(new SetReplicas("default", 0)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
-        assertThat(rejected(new SetReplicas("default", 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
-        assertThat(rejected(new SetReplicas("none", 1)).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
-        assertThat(rejected(new SetReplicas("_other", 1)).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
-        accept(byAdmin(new SetReplicas("default", 1), Set.of()));
+        assertThat(changes(byAdmin(setReplicas("default", 4), Set.of()))).isEmpty();
+        assertThat(rejected(setReplicas("default", 5)).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+        assertThat(rejected(setReplicas("default", 0)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(setReplicas("default", 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(setReplicas("none", 1)).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(setReplicas("_other", 1)).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
+        accept(byAdmin(setReplicas("default", 1), Set.of()));
         assertThat(topology.table("default").orElseThrow().replicas())
                 .as("to have fewer, no nodes are needed")
                 .isEqualTo(1);
@@ -352,27 +367,27 @@ class TopologyStateTest {
 
     @Test
     void metaTakesOddNumbersOfReplicas() {
-        assertThat(rejected(new SetReplicas("_meta", 2)).message()).contains("1, 3, 5 or 7");
-        accept(new SetReplicas("_meta", 1));
+        assertThat(rejected(setReplicas("_meta", 2)).message()).contains("1, 3, 5 or 7");
+        accept(setReplicas("_meta", 1));
         assertThat(topology.table("_meta").orElseThrow().replicas()).isEqualTo(1);
     }
 
     @Test
     void learnersAreWantedInAZoneThatHasNodesForThem() {
-        accept(new AdminCommand.SetNodeZone(id("n3"), "west"));
-        accept(new SetLearners("default", "west", 1));
+        accept(AdminRequests.setNodeZone(id("n3"), "west"));
+        accept(setLearners("default", "west", 1));
         assertThat(topology.table("default").orElseThrow().learners()).containsExactly(Map.entry("west", 1));
-        assertThat(changes(new SetLearners("default", "west", 1))).isEmpty();
-        assertThat(rejected(new SetLearners("default", "west", 2)).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
-        Rejection nowhere = rejected(new SetLearners("default", "north", 1));
+        assertThat(changes(setLearners("default", "west", 1))).isEmpty();
+        assertThat(rejected(setLearners("default", "west", 2)).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+        Rejection nowhere = rejected(setLearners("default", "north", 1));
         assertThat(nowhere.reason()).isEqualTo(ErrorReason.BAD_ZONE);
         assertThat(nowhere.message()).contains("west, z");
-        assertThat(rejected(new SetLearners("default", "a b", 1)).reason()).isEqualTo(ErrorReason.BAD_ZONE);
-        assertThat(rejected(new SetLearners("default", "west", 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
-        assertThat(rejected(new SetLearners("default", "west", -1)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
-        assertThat(rejected(new SetLearners("none", "west", 1)).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
-        assertThat(rejected(new SetLearners("_meta", "west", 1)).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
-        accept(new SetLearners("default", "west", 0));
+        assertThat(rejected(setLearners("default", "a b", 1)).reason()).isEqualTo(ErrorReason.BAD_ZONE);
+        assertThat(rejected(setLearners("default", "west", 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(setLearners("default", "west", -1)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(setLearners("none", "west", 1)).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(setLearners("_meta", "west", 1)).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
+        accept(setLearners("default", "west", 0));
         assertThat(topology.table("default").orElseThrow().learners()).isEmpty();
     }
 
@@ -384,30 +399,30 @@ class TopologyStateTest {
         for (int table = 0; table < 127; table++) {
             accept(create("t" + table, 256, 4));
         }
-        accept(new SetReplicas("t0", 7));
-        assertThat(rejected(new SetReplicas("t1", 5)).message()).contains("131072");
-        assertThat(rejected(new SetLearners("t1", "z", 1)).message()).contains("131072");
+        accept(setReplicas("t0", 7));
+        assertThat(rejected(setReplicas("t1", 5)).message()).contains("131072");
+        assertThat(rejected(setLearners("t1", "z", 1)).message()).contains("131072");
     }
 
     @Test
     void aBalanceIsDueWhenItIsAskedForAndPausedWhenThatIs() {
         accept(create("t", 1, 1));
-        accept(new AdminCommand.Rebalance(Optional.of("t"), OptionalLong.empty()));
+        accept(AdminRequests.rebalance(Optional.of("t"), OptionalLong.empty()));
         assertThat(topology.table("default").orElseThrow().balanceDue()).isFalse();
-        accept(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()));
+        accept(AdminRequests.rebalance(Optional.empty(), OptionalLong.empty()));
         assertThat(topology.tables())
                 .allSatisfy(table -> assertThat(table.balanceDue()).isEqualTo(!table.isMeta()));
-        assertThat(changes(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty())))
+        assertThat(changes(AdminRequests.rebalance(Optional.empty(), OptionalLong.empty())))
                 .isEmpty();
-        assertThat(rejected(new AdminCommand.Rebalance(Optional.of("none"), OptionalLong.empty()))
+        assertThat(rejected(AdminRequests.rebalance(Optional.of("none"), OptionalLong.empty()))
                         .reason())
                 .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
-        assertThat(rejected(new AdminCommand.Rebalance(Optional.of("_meta"), OptionalLong.empty()))
+        assertThat(rejected(AdminRequests.rebalance(Optional.of("_meta"), OptionalLong.empty()))
                         .reason())
                 .isEqualTo(ErrorReason.TABLE_PROTECTED);
-        accept(new AdminCommand.PauseBalancing(true));
+        accept(AdminRequests.pauseBalancing(true));
         assertThat(topology.moves().balancingPaused()).isTrue();
-        assertThat(changes(new AdminCommand.PauseBalancing(true))).isEmpty();
+        assertThat(changes(AdminRequests.pauseBalancing(true))).isEmpty();
     }
 
     @Test
@@ -431,14 +446,13 @@ class TopologyStateTest {
     static Topology bootstrapped(String... names) {
         List<NodeInfo> nodes = Stream.of(names).map(name -> node(name, 1)).toList();
         var ids = nodes.stream().map(NodeInfo::id).toList();
-        var first =
-                new CreateTable("default", OptionalInt.of(16), OptionalInt.empty(), TableOptions.getDefaultInstance());
+        var first = createTable("default", OptionalInt.of(16), OptionalInt.empty(), TableOptions.getDefaultInstance());
         var found = new TopologyCommand.BootstrapCluster("c1", nodes, ids, ids.size() | 1, first, DEFAULT_REPLICAS);
         return Topologies.after(Topology.EMPTY, found);
     }
 
-    private CreateTable create(String name, int partitions, int replicas) {
-        return new CreateTable(
+    private CreateTableRequest create(String name, int partitions, int replicas) {
+        return createTable(
                 name, OptionalInt.of(partitions), OptionalInt.of(replicas), TableOptions.getDefaultInstance());
     }
 
@@ -448,15 +462,15 @@ class TopologyStateTest {
         return up;
     }
 
-    private void accept(AdminCommand adminCommand) {
+    private void accept(Message adminCommand) {
         accept(byAdmin(adminCommand, up()));
     }
 
-    private List<String> changes(AdminCommand adminCommand) {
+    private List<String> changes(Message adminCommand) {
         return changes(byAdmin(adminCommand, up()));
     }
 
-    private Rejection rejected(AdminCommand adminCommand) {
+    private Rejection rejected(Message adminCommand) {
         return rejected(byAdmin(adminCommand, up()));
     }
 

@@ -6,6 +6,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.Selection;
 import io.aitta.kv.redis.Blocking;
+import io.aitta.partition.replica.ChangeLog;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.Query;
@@ -23,6 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
@@ -50,6 +52,8 @@ public final class FakePartitions implements PartitionAccess {
     public final FakeScans scans = new FakeScans();
     /** If not null, it says where the partitions' logs end. */
     public volatile FakeChanges logs;
+
+    public volatile boolean areLogsUnreachable;
 
     private final Map<PartitionId, State> states = new ConcurrentHashMap<>();
 
@@ -170,13 +174,32 @@ public final class FakePartitions implements PartitionAccess {
     @Override
     public CompletionStage<ChangesReply> changes(
             PartitionId partition, Query.Changes query, ReadLevel level, long deadlineNanos) {
+        if (areLogsUnreachable) {
+            return CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "told to"));
+        }
         if (logs != null && query.after() == Query.Changes.INDEX_ONLY) {
             var reply = new CompletableFuture<ChangeAccess.Response>();
             logs.where(partition, reply::complete);
             return reply.thenApply(ChangeAccess.Response.Kept.class::cast)
                     .thenApply(kept -> new ChangesReply.Kept(kept.oldestAfter(), kept.index(), kept.slots()));
         }
-        return scans.changes(query.after());
+        return logs != null && query.longPoll() ? poll(partition, query) : scans.changes(query.after());
+    }
+
+    private CompletionStage<ChangesReply> poll(PartitionId partition, Query.Changes query) {
+        var response = new CompletableFuture<ChangeAccess.Response>();
+        var asked = logs.changes(partition, query.after(), query.span(), query.maxBytes(), response::complete);
+        var nothing = new ChangeAccess.Response.Changed(new ChangeLog.Changes(List.of(), query.after()));
+        return response.completeOnTimeout(nothing, 50, TimeUnit.MILLISECONDS).thenApply(found -> {
+            asked.withdraw();
+            if (found instanceof ChangeAccess.Response.Changed changed) {
+                return new ChangesReply.Page(
+                        changed.changes(), changed.changes().lookedAtTo(), 1, 0, null);
+            }
+            return found instanceof ChangeAccess.Response.Kept kept
+                    ? new ChangesReply.Kept(kept.oldestAfter(), kept.index(), kept.slots())
+                    : ((ChangeAccess.Response.Rejected) found).rejection();
+        });
     }
 
     @Override

@@ -54,6 +54,10 @@ final class Client {
     /** Null unless the client is blocked. */
     volatile Waiter waiter;
 
+    /** Null unless client-side caching is on. */
+    volatile Tracker tracker;
+
+    Reservation trackingMemory = Reservation.NONE;
     Reservation subscriptionMemory = Reservation.NONE;
     private final List<Map<ByteString, Subscription>> subscriptions =
             List.of(new LinkedHashMap<>(), new LinkedHashMap<>(), new LinkedHashMap<>());
@@ -79,6 +83,8 @@ final class Client {
     RoutingTable routes;
 
     boolean isClosing;
+    /** Whether the connection is closed. */
+    volatile boolean isGone;
     /** Accounts for the reply data that the running {@link Plan.Async} collects. Any thread may add to it. */
     Reservation collected = Reservation.NONE;
 
@@ -97,7 +103,7 @@ final class Client {
         this.id = id;
         this.address = address;
         this.localAddress = localAddress;
-        this.outbox = new Outbox(address);
+        this.outbox = new Outbox(address, new Invalidations(() -> subscriptionCount() > 0));
     }
 
     /** Checks a permission without an entry in the audit log. */
@@ -123,7 +129,16 @@ final class Client {
         return protocol < 3 && subscriptionCount() > 0;
     }
 
+    /** A stale value that a cache gets after its key's invalidation would stay there, so tracked reads are strong. */
+    ReadLevel levelOfKeyReads() {
+        return tracker == null ? readLevel : ReadLevel.STRONG;
+    }
+
     void beginCommand(Command command) {
+        // CLIENT CACHING holds for the next command other than CLIENT, or for the next transaction.
+        if (tracker != null && !isInTransaction() && !lastCommand.name().equals("client")) {
+            tracker.hasCachingChoice = false;
+        }
         lastCommand = command;
         lastCommandNanos = System.nanoTime();
         outbox.commandBegun();

@@ -19,8 +19,8 @@ final class ClientCommands {
         var client = request.client;
         String subcommand = request.word(1);
         switch (subcommand) {
-            case "ID", "GETNAME", "INFO" -> ServerCommands.requireSize(request, 2);
-            case "SETNAME", "REPLY", "NO-EVICT", "NO-TOUCH" -> ServerCommands.requireSize(request, 3);
+            case "ID", "GETNAME", "INFO", "GETREDIR", "TRACKINGINFO" -> ServerCommands.requireSize(request, 2);
+            case "SETNAME", "REPLY", "CACHING", "NO-EVICT", "NO-TOUCH" -> ServerCommands.requireSize(request, 3);
             case "SETINFO" -> ServerCommands.requireSize(request, 4);
             default -> {}
         }
@@ -37,6 +37,10 @@ final class ClientCommands {
             case "KILL" -> kill(request);
             case "UNBLOCK" -> unblock(request);
             case "REPLY" -> setReplyMode(request);
+            case "TRACKING" -> TrackingCommands.tracking(request);
+            case "CACHING" -> TrackingCommands.caching(request);
+            case "GETREDIR" -> Reply.integer(TrackingCommands.redirectOf(client));
+            case "TRACKINGINFO" -> TrackingCommands.info(client);
             // These options have no effect: Aitta evicts no keys and does not record when keys are read.
             case "NO-EVICT", "NO-TOUCH" -> {
                 if (!request.word(2).equals("ON") && !request.word(2).equals("OFF")) {
@@ -195,7 +199,8 @@ final class ClientCommands {
         String flags = (request.services.monitors().contains(client) ? "O" : "")
                 + (client.subscriptionCount() > 0 ? "P" : "")
                 + (client.isInTransaction() ? "x" : "")
-                + (client.waiter != null ? "b" : "");
+                + (client.waiter != null ? "b" : "")
+                + TrackingCommands.flagsOf(client);
         return "id=" + client.id + " addr=" + client.address + " laddr=" + client.localAddress + " fd=0 name="
                 + client.name
                 + " age=" + (System.currentTimeMillis() - client.sinceMillis) / 1000
@@ -207,7 +212,7 @@ final class ClientCommands {
                 + " ssub=" + client.subscriptions(Subscription.Kind.SHARD).size()
                 + " multi=" + client.queuedCommands() + " qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0"
                 + " cmd=" + (client.lastCommand == null ? "NULL" : client.lastCommand.name()) + " user="
-                + userOf(client)
+                + userOf(client) + " redir=" + TrackingCommands.redirectOf(client)
                 + " lib-name=" + client.library + " lib-ver=" + client.libraryVersion + " resp=" + client.protocol
                 + "\n";
     }

@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -13,7 +14,12 @@ import java.util.concurrent.atomic.AtomicLong;
 final class Clients {
     private final int limit;
     private final long sinceMillis = System.currentTimeMillis();
-    private final AtomicLong lastId = new AtomicLong();
+    /**
+     * Random, so that an id from another node or from before a restart names no client here: behind a load balancer,
+     * REDIRECT would send invalidations to the wrong one. Ids stay below 2^53, for JavaScript.
+     */
+    private final AtomicLong lastId = new AtomicLong(ThreadLocalRandom.current().nextLong(1L << 48));
+
     private final Map<Long, Client> connected = new ConcurrentSkipListMap<>();
 
     /** Null until {@link #allGone()} is called. */
@@ -39,7 +45,13 @@ final class Clients {
         return client;
     }
 
+    /** Null if there is none. */
+    Client find(long id) {
+        return connected.get(id);
+    }
+
     void gone(Client client) {
+        client.isGone = true;
         connected.remove(client.id);
         if (connected.isEmpty() && allGone != null) {
             allGone.complete(null);

@@ -186,6 +186,7 @@ final class CommandDispatcher {
                 redirect(request, keyed);
             }
         }
+        services.tracking().beforeRead(request, request);
         return plan;
     }
 

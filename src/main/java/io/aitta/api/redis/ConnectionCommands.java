@@ -85,7 +85,8 @@ final class ConnectionCommands {
         client.protocol = protocol;
         client.name = name == null ? client.name : name;
         var properties = new LinkedHashMap<String, Object>();
-        properties.put("server", "aitta");
+        // redis-py refuses client-side caching with any other name. INFO has the true one.
+        properties.put("server", "redis");
         properties.put("version", ServerCommands.REDIS_VERSION);
         properties.put("proto", protocol);
         properties.put("id", client.id);

@@ -174,7 +174,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         public void preStart() {
             client.collected = account.reserve();
             client.subscriptionMemory = account.reserve();
-            client.outbox.open(account.reserve(), () -> later.invoke(() -> {}));
+            client.trackingMemory = account.reserve();
+            client.outbox.open(account, () -> later.invoke(() -> {}));
             account.evicted().thenAccept(createAsyncCallback(this::evicted)::invoke);
             pull(in);
             scheduleOnce(AUTHENTICATION, services.node().authenticationTimeout());
@@ -392,6 +393,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             var run = new PendingCommand(context, client.protocol, bytes);
             run.running = request.isAdmitted ? request.command : null;
             run.isInFlight = true;
+            run.afterReply = request.afterReply;
             run.earlyOutcomes = account.reserve();
             run.isSilent = client.replyMode != Client.ReplyMode.ON && !request.command.changesSubscriptions();
             runs.add(run);
@@ -487,7 +489,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             var wanted = group.stream().filter(this::mayRun).toList();
             var running = wanted.isEmpty()
                     ? CompletableFuture.<Void>completedFuture(null)
-                    : services.steps().runFirst(wanted, client.readLevel, services.deadline());
+                    : services.steps().runFirst(wanted, client.levelOfKeyReads(), services.deadline());
             if (!running.isDone()) {
                 running.thenRun(() -> later.invoke(() -> take(partition, group)));
             } else if (group.get(group.size() - 1).isPending()) {
@@ -544,15 +546,20 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             try {
                 // A script may have published before it failed, so this comes first.
                 var published = run.plan.delivered(services.node().pubSub().committed());
+                var invalidated = services.tracking().invalidated(client, run.plan.steps());
                 var following = run.plan.next();
-                if (published == null) {
+                if (published == null && invalidated == null) {
                     begin(run, following);
                 } else {
-                    await(run, () -> published.thenApply(delivered -> following));
+                    await(run, () -> orDone(published).thenCombine(orDone(invalidated), (one, other) -> following));
                 }
             } catch (RuntimeException failure) {
                 fail(run, failure);
             }
+        }
+
+        private static CompletionStage<?> orDone(CompletionStage<?> wait) {
+            return wait == null ? CompletableFuture.completedFuture(null) : wait;
         }
 
         private void respond(PendingCommand run, Reply reply) {
@@ -609,6 +616,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                 runs.remove();
                 heldBytes -= run.heldBytes;
                 client.outbox.replyWritten();
+                run.afterReply.forEach(Runnable::run);
             }
             return reply;
         }

@@ -29,7 +29,7 @@ final class HashScans {
             return scan(request, options, scope, found.join());
         }
         // Another node has the position. The page may overlap with pipelined writes, as any page after the first may.
-        var level = request.client.readLevel;
+        var level = request.client.levelOfKeyReads();
         var pinned = request.in(request.table());
         return new Plan.Async(() -> found.thenApply(from -> scan(pinned, options, scope, from))
                 .thenCompose(page -> services.steps()

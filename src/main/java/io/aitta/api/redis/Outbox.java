@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import com.google.protobuf.ByteString;
+import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -10,6 +12,7 @@ import org.slf4j.LoggerFactory;
 /**
  * What other threads send to a connection: published messages, the lines of MONITOR, and the request to disconnect. A
  * message is written after the replies to the commands that began before it arrived, as if the server had one thread.
+ * {@link Invalidations} wait for no reply.
  */
 final class Outbox {
     private static final Logger LOG = LoggerFactory.getLogger(Outbox.class);
@@ -22,6 +25,7 @@ final class Outbox {
 
     private final String address;
     private final Queue<Message> messages = new ConcurrentLinkedQueue<>();
+    private final Invalidations invalidations;
     private final AtomicBoolean isWakePending = new AtomicBoolean();
     private volatile Reservation memory = Reservation.NONE;
     private volatile Runnable wake = () -> {};
@@ -31,7 +35,8 @@ final class Outbox {
     private volatile long commandsBegun;
     private long repliesWritten;
 
-    Outbox(String address) {
+    Outbox(String address, Invalidations invalidations) {
+        this.invalidations = invalidations;
         this.address = address;
     }
 
@@ -49,7 +54,23 @@ final class Outbox {
                     address,
                     MAX_BYTES >> 20);
             disconnect();
-        } else if (!isWakePending.getAndSet(true)) {
+        } else {
+            wakeOnce();
+        }
+    }
+
+    void invalidate(ByteString key) {
+        invalidations.add(key);
+        wakeOnce();
+    }
+
+    void invalidateAll() {
+        invalidations.addEverything();
+        wakeOnce();
+    }
+
+    private void wakeOnce() {
+        if (!isWakePending.getAndSet(true)) {
             wake.run();
         }
     }
@@ -63,10 +84,11 @@ final class Outbox {
 
     // ---- for the connection's thread ----------------------------------------------------------------------------
 
-    void open(Reservation reservation, Runnable wakeConnection) {
-        memory = reservation;
+    void open(Account account, Runnable wakeConnection) {
+        invalidations.chargeTo(account.reserve());
+        memory = account.reserve();
         wake = wakeConnection;
-        reservation.onRelease(messages::clear);
+        memory.onRelease(messages::clear);
     }
 
     boolean isDisconnected() {
@@ -88,6 +110,10 @@ final class Outbox {
      */
     Reply poll(boolean isBlocked) {
         isWakePending.set(false);
+        var invalidation = invalidations.poll();
+        if (invalidation != null) {
+            return invalidation;
+        }
         var next = messages.peek();
         if (next == null || next.afterCommands() > repliesWritten && !isBlocked) {
             return null;

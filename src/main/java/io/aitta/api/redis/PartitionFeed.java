@@ -3,8 +3,8 @@ package io.aitta.api.redis;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
-import io.aitta.partition.replica.ChangeLog.Changed;
-import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.ChangeLog.Changes;
+import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.Query;
 import io.aitta.partition.watch.ChangeAccess;
@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Follows the changes of a span in one partition until it is closed, through outages of any length. It never skips a
+ * Follows the changes of one partition until it is closed, through outages of any length. It never skips a
  * change: if the binlog no longer has one, the feed stops and says so. Thread-safe.
  */
 final class PartitionFeed {
@@ -23,35 +23,58 @@ final class PartitionFeed {
 
     private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
-    final PartitionId partition;
+    /** A replica holds a poll for half of this if nothing changes. */
+    private static final Duration PRIMARY_POLL_DEADLINE = Duration.ofMillis(800);
+
+    /** Where the changes are read. */
+    enum Source {
+        /** At the nearest replica, together with all watchers on this node. An outage looks like a lack of changes. */
+        NEAREST,
+        /** At the primary, under its lease. That costs messages, but each response proves how current the feed is. */
+        PRIMARY
+    }
 
     private final RedisServer.NodeServices node;
     private final Tasks tasks;
-    private final KeySpan span;
-    private final Consumer<List<Changed>> onChanges;
+    private final PartitionId partition;
+    private final Source source;
+    private final Consumer<Changes> onChanges;
     private final Runnable onGap;
 
+    private volatile long currentAtNanos;
     private volatile boolean isClosed;
     private ChangeAccess.Asked pending = () -> {};
 
     /**
      * The callbacks run one at a time, and possibly once after {@link #close}.
      *
+     * @param currentAtNanos a time before which no write was acknowledged that the feed will report
      * @param onGap the next changes are lost. Nothing follows, unless the feed is started again
      */
     PartitionFeed(
             RedisServer.NodeServices node,
             Tasks tasks,
             PartitionId partition,
-            KeySpan span,
-            Consumer<List<Changed>> onChanges,
+            Source source,
+            long currentAtNanos,
+            Consumer<Changes> onChanges,
             Runnable onGap) {
         this.node = node;
         this.tasks = tasks;
         this.partition = partition;
-        this.span = span;
+        this.source = source;
+        this.currentAtNanos = currentAtNanos;
         this.onChanges = onChanges;
         this.onGap = onGap;
+    }
+
+    /** No write that was acknowledged before this time is still to be reported. Only {@link Source#PRIMARY} advances it. */
+    long currentAtNanos() {
+        return currentAtNanos;
+    }
+
+    long lagNanos() {
+        return System.nanoTime() - currentAtNanos;
     }
 
     /**
@@ -63,34 +86,64 @@ final class PartitionFeed {
         if (isClosed) {
             return;
         }
+        long sentNanos = System.nanoTime();
         var query = new Query.Changes(Query.Changes.INDEX_ONLY, KeySpan.ALL, 0, false);
-        node.partitions()
-                .changes(
-                        partition,
-                        query,
-                        ReadLevel.STRONG,
-                        System.nanoTime() + node.deadline().toNanos())
-                .thenAccept(reply -> tasks.execute(() -> {
-                    if (reply instanceof PartitionAccess.ChangesReply.Kept kept) {
-                        onPositioned.accept(kept.slots());
-                        startAfter(kept.index());
-                    } else {
-                        tasks.after(RETRY_DELAY, () -> startNow(onPositioned));
-                    }
-                }));
+        askPrimary(query, sentNanos + node.deadline().toNanos(), reply -> {
+            if (reply instanceof ChangesReply.Kept kept) {
+                currentAtNanos = sentNanos;
+                onPositioned.accept(kept.slots());
+                onChanges.accept(new Changes(List.of(), kept.index()));
+                startAfter(kept.index());
+            } else {
+                tasks.after(RETRY_DELAY, () -> startNow(onPositioned));
+            }
+        });
     }
 
     synchronized void startAfter(long index) {
-        if (!isClosed) {
+        if (isClosed) {
+            return;
+        }
+        if (source == Source.PRIMARY) {
+            pollPrimary(index);
+        } else {
             pending = node.changes()
                     .changes(
-                            partition, index, span, READ_BYTES, response -> tasks.execute(() -> take(index, response)));
+                            partition,
+                            index,
+                            KeySpan.ALL,
+                            READ_BYTES,
+                            response -> tasks.execute(() -> take(index, response)));
         }
+    }
+
+    private void pollPrimary(long after) {
+        long sentNanos = System.nanoTime();
+        var query = new Query.Changes(after, KeySpan.ALL, READ_BYTES, true);
+        askPrimary(query, sentNanos + PRIMARY_POLL_DEADLINE.toNanos(), reply -> {
+            if (reply instanceof ChangesReply.Page page) {
+                onChanges.accept(page.changes());
+                if (page.changes().lookedAtTo() == page.index()) {
+                    currentAtNanos = sentNanos;
+                }
+                startAfter(page.changes().lookedAtTo());
+            } else if (reply instanceof ChangesReply.Kept) {
+                onGap.run();
+            } else {
+                tasks.after(RETRY_DELAY, () -> startAfter(after));
+            }
+        });
+    }
+
+    private void askPrimary(Query.Changes query, long deadlineNanos, Consumer<ChangesReply> then) {
+        node.partitions()
+                .changes(partition, query, ReadLevel.STRONG, deadlineNanos)
+                .thenAccept(reply -> tasks.execute(() -> then.accept(reply)));
     }
 
     private void take(long after, Response response) {
         if (response instanceof Response.Changed changed) {
-            onChanges.accept(changed.changes().entries());
+            onChanges.accept(changed.changes());
             startAfter(changed.changes().lookedAtTo());
         } else if (response instanceof Response.Kept) {
             onGap.run();

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RequestContext;
+import java.util.List;
 
 /**
  * A command of one connection, from when it is read until its reply is written. Confined to the connection's thread.
@@ -28,6 +29,9 @@ final class PendingCommand {
 
     /** See {@link Step#holdOutcome}. */
     Reservation earlyOutcomes = Reservation.NONE;
+
+    /** See {@link Request#afterReply}. */
+    List<Runnable> afterReply = List.of();
 
     int stepsLeft;
     /** Bytes of the outcomes of {@link #plan} so far. */

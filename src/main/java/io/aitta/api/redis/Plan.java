@@ -21,7 +21,7 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
             for (Step step : steps) {
                 // Only a script or transaction publishes, and that is one step.
                 if (step.outcome != null && step.outcome.getPublishedIn() != 0) {
-                    return publisher.delivered(step.writtenIn, step.outcome.getPublishedIn());
+                    return publisher.delivered(step.written.get(0).partition(), step.outcome.getPublishedIn());
                 }
             }
             return null;

@@ -124,9 +124,16 @@ public final class RedisServer {
                 new Steps(node.partitions(), node.routing(), tasks),
                 subscriptions,
                 new KeyspaceNotifications(node, tasks, subscriptions),
+                new Tracking(node, tasks),
                 new Monitors(),
                 new Statistics(node.metrics().replicas()));
         ClusterListener.start(services, tasks);
+        system.scheduler()
+                .scheduleWithFixedDelay(
+                        Tracking.REFRESH_INTERVAL,
+                        Tracking.REFRESH_INTERVAL,
+                        services.tracking()::refresh,
+                        system.executionContext());
         if (!protection.isOpen()) {
             system.scheduler()
                     .scheduleWithFixedDelay(

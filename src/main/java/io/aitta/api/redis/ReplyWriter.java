@@ -53,6 +53,11 @@ final class ReplyWriter {
         protocol = version;
     }
 
+    /** Whether a client can tell messages from replies. */
+    boolean hasPushes() {
+        return protocol >= 3;
+    }
+
     int size() {
         return piecesBytes - takenOfFirst + end - start;
     }

@@ -40,6 +40,9 @@ final class Request extends Arguments {
     /** Whether it has passed the checks of {@link CommandDispatcher#plan}, and was not queued. */
     boolean isAdmitted;
 
+    /** What to do when its reply is written. */
+    List<Runnable> afterReply = List.of();
+
     private final List<byte[]> arguments;
     /** Looked up lazily. */
     private TableRoutes table;

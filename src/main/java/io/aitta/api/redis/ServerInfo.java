@@ -51,6 +51,10 @@ final class ServerInfo {
                                 .map(client -> client.waiter)
                                 .filter(waiter -> waiter != null && waiter.isWaiting())
                                 .count(),
+                        "tracking_clients",
+                        clients.all().stream()
+                                .filter(client -> client.tracker != null)
+                                .count(),
                         "total_blocking_keys",
                         blockingKeys(waiter -> true),
                         "total_blocking_keys_on_nokey",
@@ -113,6 +117,7 @@ final class ServerInfo {
         stats.put("pubsub_channels", subscriptions.count(Subscription.Kind.CHANNEL));
         stats.put("pubsub_patterns", subscriptions.count(Subscription.Kind.PATTERN));
         stats.put("pubsubshard_channels", subscriptions.count(Subscription.Kind.SHARD));
+        stats.putAll(request.services.tracking().statistics());
         return stats;
     }
 

@@ -19,6 +19,7 @@ record Services(
         Steps steps,
         Subscriptions subscriptions,
         KeyspaceNotifications notifications,
+        Tracking tracking,
         Monitors monitors,
         Statistics statistics) {
     LimitSettings limits() {
@@ -48,6 +49,7 @@ record Services(
     void release(Client client) {
         Waiter.unblock(client, Reply.NONE);
         monitors.remove(client);
+        tracking.stop(client);
         if (client.subscriptionCount() > 0) {
             subscriptions.removeAll(client);
             notifications.stopIfUnused();

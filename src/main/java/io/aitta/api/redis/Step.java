@@ -9,6 +9,7 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.replica.PartitionAccess.Response;
 import io.aitta.partition.replica.PartitionAccess.Write;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
@@ -19,6 +20,7 @@ import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The part of a command in one partition. It completes with either an outcome or an error. */
 final class Step {
@@ -32,6 +34,8 @@ final class Step {
                     .setText(ByteString.copyFromUtf8(
                             "ERR the command has run, but its reply was dropped for lack of memory")))
             .build();
+
+    record Position(PartitionId partition, long index) {}
 
     /** The routes by which the step was planned. */
     final TableRoutes table;
@@ -55,8 +59,8 @@ final class Step {
 
     ApiException error;
 
-    /** The partition that has responded to a write, which after a split may be another than planned. */
-    PartitionId writtenIn;
+    /** Where a write is in the logs. After a split that may be in other partitions than planned. */
+    List<Position> written = List.of();
 
     Step(TableRoutes table, int slot, RedisRequest request, GetOperation read) {
         this.table = table;
@@ -96,6 +100,16 @@ final class Step {
                 .setHits(found.getHits())
                 .setMisses(found.getMisses());
         outcome = (found.hasPacked() ? read.setPacked(found.getPacked()) : read).build();
+    }
+
+    synchronized void take(Response response) {
+        if (response.reply() instanceof WriteReply.Done done) {
+            var position = new Position(response.partition(), done.index());
+            written = written.isEmpty()
+                    ? List.of(position)
+                    : Stream.concat(written.stream(), Stream.of(position)).toList();
+        }
+        take(response.reply());
     }
 
     /** A write to all keys gets several replies if its partition has split. If only some fail, its outcome is unknown. */

@@ -57,8 +57,7 @@ record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
         var done = new CompletableFuture<Void>();
         partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, true, response -> {
             var step = group.get(response.position());
-            step.writtenIn = response.partition();
-            step.take(response.reply());
+            step.take(response);
             if (group.size() > 1) {
                 step.holdOutcome();
             }

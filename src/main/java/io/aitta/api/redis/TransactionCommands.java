@@ -202,6 +202,7 @@ final class TransactionCommands {
             }
             command.command.keys().positions(command).forEach(key -> keys.add(command.bytes(key)));
             keyed.steps().forEach(step -> isIn(step.table));
+            command.services.tracking().beforeRead(command, exec);
             return keyed;
         }
 

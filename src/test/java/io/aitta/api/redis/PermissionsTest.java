@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.FakeTopology;
+import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Scripts;
 import io.aitta.proto.v1.Topology;
@@ -87,6 +88,26 @@ class PermissionsTest {
         client.call("AUTH", READER);
         assertThat(client.call("SENTINEL", "myid")).isEqualTo(ClusterView.nameOf("n1"));
         assertThat(client.call("SUBSCRIBE", "+switch-master")).isEqualTo(List.of("subscribe", "+switch-master", 1L));
+    }
+
+    @Test
+    void invalidationsNeedTheSameTokenAndEndWithIt() throws Exception {
+        try (var other = open.client()) {
+            other.call("AUTH", WRITER);
+            client.call("HELLO", "3", "AUTH", "default", READER);
+            assertThat(client.call(
+                            "CLIENT",
+                            "TRACKING",
+                            "ON",
+                            "REDIRECT",
+                            other.call("CLIENT", "ID").toString()))
+                    .asString()
+                    .contains("with the same token");
+        }
+        assertThat(client.call("CLIENT", "TRACKING", "ON", "BCAST")).isEqualTo("OK");
+        access.replace(tokens(List.of(line("ops", ADMIN, "admin"))));
+        open.changes.set(new PartitionId("default", 1, 0), "secret", ByteString.EMPTY);
+        assertThat(client.isClosed()).isTrue();
     }
 
     @Test
@@ -233,7 +254,7 @@ class PermissionsTest {
         assertThat(client.call("AUTH", "writer", WRITER)).isEqualTo("OK");
         assertThat(client.call("HELLO", "2", "AUTH", "default", WRITER))
                 .asList()
-                .contains("aitta");
+                .contains("redis");
         assertThat(client.call("RESET")).isEqualTo("RESET");
         assertThat(client.call("GET", "a")).isEqualTo("-NOAUTH Authentication required.");
     }

@@ -286,7 +286,7 @@ class RedisServerTest {
     @Test
     void resp3IsUsedOnRequest() {
         assertThat(client.call("HELLO", "4")).isEqualTo("-NOPROTO unsupported protocol version");
-        assertThat(client.call("HELLO", "3")).asList().contains("proto", 3L, "server", "aitta");
+        assertThat(client.call("HELLO", "3")).asList().contains("proto", 3L, "server", "redis");
         client.send("GET", "missing");
         assertThat(client.line()).isEqualTo("_");
         client.call("HELLO", "2");

@@ -1,0 +1,96 @@
+package io.aitta.api.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.api.MemoryBudget.Reservation;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+
+/**
+ * The invalidations that wait to be written to one connection. They become one message. If the client does not read
+ * them, they collapse into the message that invalidates everything, so they never cost it its connection. Thread-safe.
+ */
+final class Invalidations {
+    private static final int MAX_BYTES = 1 << 20;
+    private static final int KEY_OVERHEAD_BYTES = 96;
+    /** The channel on which RESP2 clients get them. */
+    private static final String CHANNEL = "__redis__:invalidate";
+
+    private final BooleanSupplier isSubscribed;
+    private Reservation memory = Reservation.NONE;
+    private Set<ByteString> keys = new LinkedHashSet<>();
+    private boolean isEverything;
+    /** Lets the connection poll without the lock. */
+    private volatile boolean isPending;
+
+    /** @param isSubscribed whether the client has a subscription; asked on the connection's thread */
+    Invalidations(BooleanSupplier isSubscribed) {
+        this.isSubscribed = isSubscribed;
+    }
+
+    synchronized void chargeTo(Reservation reservation) {
+        memory = reservation;
+    }
+
+    synchronized void add(ByteString key) {
+        if (isEverything || keys.contains(key)) {
+            return;
+        }
+        if (memory.bytes() + key.size() + KEY_OVERHEAD_BYTES > MAX_BYTES) {
+            addEverything();
+            return;
+        }
+        memory.add(key.size() + KEY_OVERHEAD_BYTES);
+        // The key of a change may share the memory of its whole log entry.
+        keys.add(ByteString.copyFrom(key.asReadOnlyByteBuffer()));
+        isPending = true;
+    }
+
+    synchronized void addEverything() {
+        clear();
+        isEverything = true;
+        isPending = true;
+    }
+
+    /** Removes all as one message; null if there are none. */
+    Reply poll() {
+        return isPending ? take() : null;
+    }
+
+    private synchronized Reply take() {
+        var content = isEverything ? Reply.NIL : Reply.bulks(List.copyOf(keys));
+        clear();
+        return to -> {
+            if (to.hasPushes()) {
+                to.push(2);
+                to.bulk("invalidate");
+                content.write(to);
+            } else if (isSubscribed.getAsBoolean()) {
+                // Any other RESP2 client would take the message for a reply.
+                to.push(3);
+                to.bulk("message");
+                to.bulk(CHANNEL);
+                content.write(to);
+            }
+        };
+    }
+
+    private void clear() {
+        keys = new LinkedHashSet<>();
+        memory.resize(0);
+        isEverything = false;
+        isPending = false;
+    }
+
+    /** Tells a RESP3 client that the receiver of its invalidations has disconnected. */
+    static Reply redirectBroken(long receiverId) {
+        return to -> {
+            if (to.hasPushes()) {
+                to.push(2);
+                to.bulk("tracking-redir-broken");
+                to.integer(receiverId);
+            }
+        };
+    }
+}

@@ -241,7 +241,7 @@ final class PrimaryRole {
     private void send(Progress peer, LogIndex previous, List<Entry> entries, List<Ready.Outgoing> out, long now) {
         out.add(appendMessage(peer, previous, entries, now));
         var last = previous.plus(entries.size());
-        peer.commitIndexSent(raft.commit(), last, now);
+        peer.commitIndexSent(raft.commitToAnnounce(), last, now);
         if (entries.get(0).size() > SizeLimits.APPEND) {
             peer.largeBytes = entries.get(0).size();
         }
@@ -259,7 +259,7 @@ final class PrimaryRole {
                         previous,
                         log.termAt(previous),
                         entries,
-                        raft.commit()));
+                        raft.commitToAnnounce()));
     }
 
     private void offerSnapshot(Progress peer, List<Ready.Outgoing> out, long now) {
@@ -301,7 +301,7 @@ final class PrimaryRole {
     private void sendEmptyAppend(Progress peer, List<Ready.Outgoing> out, long now) {
         var previous = LogIndex.max(peer.match, log.base());
         out.add(appendMessage(peer, previous, List.of(), now));
-        peer.commitIndexSent(raft.commit(), previous, now);
+        peer.commitIndexSent(raft.commitToAnnounce(), previous, now);
         if (raft.commit().isAfter(peer.commitKnown)) {
             peer.retryAt = Math.min(peer.retryAt, now + peer.responseTimeout(config.retransmitNanos()));
         }

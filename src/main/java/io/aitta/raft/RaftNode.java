@@ -43,6 +43,8 @@ public final class RaftNode {
      * a snapshot that replaces an untrusted log ({@link SnapshotReceiver#isLogUntrusted}).
      */
     private LogIndex commit = LogIndex.ZERO;
+    /** The commit index before the current step. The store has applied the log up to there. */
+    private LogIndex applied = LogIndex.ZERO;
     /**
      * The commit index that a primary has reported. The entries up to it are applied as soon as they are durable here.
      */
@@ -107,6 +109,7 @@ public final class RaftNode {
             install(applied, appliedTerm, membership, ready, nowNanos);
         }
         commit = applied;
+        this.applied = applied;
         announcedCommit = applied;
         boolean everHeardOfPrimary = state.term().isNewerThan(Term.ZERO);
         if (everHeardOfPrimary && !membership.voters().equals(List.of(self))) {
@@ -124,6 +127,7 @@ public final class RaftNode {
     /** Advances the state machine by one input. {@code nowNanos} must come from a monotonic clock. */
     public Ready decide(Input input, long nowNanos) {
         Invariant.check(!persisting, "input %s while events are being persisted", input);
+        applied = commit;
         var ready = new Ready();
         if (input instanceof Input.Receive receive) {
             receive(receive.from(), receive.message(), ready, nowNanos);
@@ -179,13 +183,13 @@ public final class RaftNode {
     public Ready persisted(long nowNanos) {
         persisting = false;
         var ready = new Ready();
-        // The entries that this step releases must still be in memory when they are applied.
-        var applied = commit;
+        applied = commit;
         if (primary != null) {
             primary.onDurable(ready, nowNanos);
         } else {
             commitAnnounced(ready);
         }
+        // The entries that this step releases must still be in memory when they are applied.
         state.log().evict(applied, config.residentBytes());
         Invariant.check(ready.events().isEmpty(), "events %s from persisted", ready.events());
         return ready;
@@ -425,6 +429,14 @@ public final class RaftNode {
         ready.effects().add(new Effect.Apply(commit.next(), to));
         commit = to;
         announcedCommit = LogIndex.max(announcedCommit, commit);
+    }
+
+    /**
+     * The commit index for messages, which are sent before the step's entries are applied. If a secondary applied an entry
+     * first, a watcher could see a change that a later strong read at the primary misses.
+     */
+    LogIndex commitToAnnounce() {
+        return applied;
     }
 
     LogIndex commit() {

@@ -401,6 +401,11 @@ final class SimReplica {
     }
 
     private void send(NodeId to, PeerMessage message) {
+        if (message instanceof PeerMessage.Append append && append.commitIndex().isAfter(store.applied())) {
+            // The receiver could show a watcher a change that a later strong read here does not see.
+            throw new AssertionError(
+                    id + " announces the commit of " + append.commitIndex() + " before it has applied it");
+        }
         world.safety.sent(id, to, message);
         world.network.send(id, to, message);
     }

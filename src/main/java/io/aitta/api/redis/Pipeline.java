@@ -1,0 +1,399 @@
+package io.aitta.api.redis;
+
+import io.aitta.api.AdmissionControl;
+import io.aitta.api.ApiException;
+import io.aitta.api.MemoryBudget.Account;
+import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.api.PipelineWindow;
+import io.aitta.api.RequestContext;
+import io.aitta.api.redis.Statistics.Total;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+
+/**
+ * The commands of one connection, from when they begin until their replies are written. Commands for different
+ * partitions run concurrently, those for one partition in order ({@link PartitionQueue}), and the replies come out in
+ * the order of the commands. Confined to the connection's thread.
+ */
+final class Pipeline {
+    /** The heap overhead per argument of a running command. */
+    private static final int ARGUMENT_OVERHEAD_BYTES = 192;
+
+    private final CommandDispatcher dispatch;
+    private final AdmissionControl admission;
+    private final Services services;
+    private final Client client;
+    private final Account account;
+    private final Reservation memory;
+    private final Executor later;
+    private final Runnable onHeldMore;
+    private final PipelineWindow window;
+
+    private final Map<PartitionId, PartitionQueue> queues = new HashMap<>();
+    /** Partitions with steps that can start. */
+    private final Set<PartitionId> ready = new LinkedHashSet<>();
+    /** Commands whose replies have not been written yet, in order. */
+    private final ArrayDeque<PendingCommand> runs = new ArrayDeque<>();
+
+    /** The heap size of {@link #runs}. */
+    private long heldBytes;
+    /** Whether a command is running that must not overlap with others. */
+    private boolean isAlone;
+    /** Whether only the first chunks of a large reply are written, so that no message may come next. */
+    private boolean isInsideReply;
+
+    /**
+     * @param memory is charged for a command before it is planned. The owner keeps it in line with {@link #heldBytes}
+     * @param later runs a task on the connection's thread
+     * @param onHeldMore called when outcomes have arrived, before more steps start
+     */
+    Pipeline(
+            CommandDispatcher dispatch,
+            Services services,
+            Client client,
+            Account account,
+            Reservation memory,
+            Executor later,
+            Runnable onHeldMore) {
+        this.dispatch = dispatch;
+        this.admission = services.node().admission();
+        this.services = services;
+        this.client = client;
+        this.account = account;
+        this.memory = memory;
+        this.later = later;
+        this.onHeldMore = onHeldMore;
+        window = new PipelineWindow(admission.memory(), services.limits());
+    }
+
+    /** The number of commands whose replies are not written yet. */
+    int size() {
+        return runs.size();
+    }
+
+    boolean isEmpty() {
+        return runs.isEmpty();
+    }
+
+    long heldBytes() {
+        return heldBytes;
+    }
+
+    /** @param unsentBytes of the replies that are written but not sent */
+    boolean takesCommands(int unsentBytes) {
+        return !isAlone && window.isOpen(runs.size(), heldBytes + unsentBytes);
+    }
+
+    /** Whether {@link #beginSteps} has left steps until more replies are written. */
+    boolean hasPausedSteps() {
+        return !ready.isEmpty();
+    }
+
+    /** Whether a request must wait until the replies to all earlier commands are written. */
+    boolean mustDrainBefore(Request request) {
+        // Exclusive commands can have large replies that the window cannot estimate, so each reply is written before
+        // the next is built.
+        return (dispatch.isAlone(request) || dispatch.awaitsEarlierCommands(request)) && !runs.isEmpty()
+                || services.routing().now() != client.routes && !queues.isEmpty();
+    }
+
+    /** Returns false if the node has no capacity for another request. */
+    boolean tryAdmit(Request request) {
+        if (!admission.tryEnter(!runs.isEmpty())) {
+            return false;
+        }
+        isAlone = dispatch.isAlone(request);
+        if (queues.isEmpty()) {
+            client.routes = services.routing().now();
+        }
+        return true;
+    }
+
+    /** Adds a reply that belongs to no command. */
+    void addReply(Reply reply) {
+        var run = new PendingCommand(null, client.protocol, 0);
+        run.reply = reply;
+        runs.add(run);
+    }
+
+    /** Commands in progress continue, but their replies are dropped. */
+    void close() {
+        runs.forEach(run -> {
+            leave(run);
+            run.plan = null;
+        });
+        runs.clear();
+        queues.clear();
+    }
+
+    /** Call this only after {@link #tryAdmit} has succeeded for the request. */
+    void begin(Request request) {
+        services.statistics().add(Total.TOTAL_COMMANDS_PROCESSED, 1);
+        client.beginCommand(request.command);
+        RequestContext context = dispatch.context(request);
+        boolean isLarge = request.byteCount > SizeLimits.MESSAGE;
+        if (isLarge) {
+            // The reader takes no large request from a client that has yet to authenticate.
+            account.authenticated();
+        }
+        // A write is held twice: as arguments, and encoded. For a small one the overhead covers that.
+        long bytes = (isLarge ? 2L : 1L) * request.byteCount
+                + request.script.getSerializedSize()
+                + (long) ARGUMENT_OVERHEAD_BYTES * request.size();
+        Plan plan;
+        RuntimeException rejection = null;
+        try {
+            memory.require(bytes);
+            plan = dispatch.plan(request, context);
+        } catch (RuntimeException rejected) {
+            plan = null;
+            rejection = rejected;
+        }
+        if (client.caller != null) {
+            account.authenticated();
+        }
+        // The command itself may have changed the protocol version, which then applies to its reply.
+        var run = new PendingCommand(context, client.protocol, bytes);
+        run.running = request.isAdmitted ? request.command : null;
+        run.isInFlight = true;
+        run.afterReply = request.afterReply;
+        run.earlyOutcomes = account.reserve();
+        run.isSilent = client.replyMode != Client.ReplyMode.ON && !request.command.changesSubscriptions();
+        runs.add(run);
+        heldBytes += run.heldBytes;
+        if (rejection == null) {
+            begin(run, plan);
+        } else {
+            fail(run, rejection);
+        }
+    }
+
+    private void begin(PendingCommand run, Plan plan) {
+        if (plan instanceof Reply reply) {
+            respond(run, reply);
+        } else if (plan instanceof Plan.Keyed keyed) {
+            begin(run, keyed);
+        } else if (plan instanceof Plan.Async async) {
+            await(run, async.work());
+        } else if (plan instanceof Waiter waiter) {
+            leave(run);
+            await(run, () -> waiter.block(run));
+        }
+    }
+
+    private void begin(PendingCommand run, Plan.Keyed plan) {
+        boolean isContinued = run.plan != null;
+        run.plan = plan;
+        run.outcomeBytes = 0;
+        run.stepsLeft = plan.steps().size();
+        if (run.stepsLeft == 0) {
+            finish(run);
+        }
+        for (Step step : plan.steps()) {
+            step.run = run;
+            window.readsStarted(step.isRead() ? 1 : 0);
+            queues.computeIfAbsent(step.partition, id -> new PartitionQueue()).add(step, isContinued);
+            ready.add(step.partition);
+        }
+    }
+
+    private void await(PendingCommand run, Supplier<? extends CompletionStage<? extends Plan>> work) {
+        try {
+            work.get()
+                    .whenComplete((plan, failure) -> later.execute(() -> {
+                        hold(run, client.collected.bytes());
+                        client.collected.resize(0);
+                        if (failure == null) {
+                            begin(run, plan);
+                        } else {
+                            fail(run, failure);
+                        }
+                    }));
+        } catch (RuntimeException rejected) {
+            fail(run, rejected);
+        }
+    }
+
+    /** Starts the steps that can start, unless the replies that wait for the client are too large. */
+    void beginSteps() {
+        var paused = new ArrayList<PartitionId>();
+        while (!ready.isEmpty()) {
+            var partitions = List.copyOf(ready);
+            ready.clear();
+            for (PartitionId partition : partitions) {
+                if (window.isOverrun(heldBytes) && !blocksNextReply(partition)) {
+                    paused.add(partition);
+                } else {
+                    beginSteps(partition);
+                }
+            }
+        }
+        if (!paused.isEmpty()) {
+            ready.addAll(paused);
+            // These commands are now blocked on their client. Release their permits, so that other clients can be
+            // admitted.
+            runs.forEach(this::leave);
+        }
+    }
+
+    private boolean blocksNextReply(PartitionId partition) {
+        PendingCommand first = runs.peek();
+        return first != null
+                && first.plan != null
+                && first.plan.steps().stream().anyMatch(step -> step.partition.equals(partition));
+    }
+
+    private void beginSteps(PartitionId partition) {
+        var queue = queues.get(partition);
+        List<Step> group = queue == null ? List.of() : queue.next();
+        if (group.isEmpty() || account.isClosed()) {
+            return;
+        }
+        var wanted = group.stream().filter(this::mayRun).toList();
+        var running = wanted.isEmpty()
+                ? CompletableFuture.<Void>completedFuture(null)
+                : services.steps().runFirst(wanted, client.levelOfKeyReads(), services.deadline());
+        if (!running.isDone()) {
+            running.thenRun(() -> later.execute(() -> take(partition, group)));
+        } else if (group.get(group.size() - 1).isPending()) {
+            // Local reads have used up their turn. A callback from this thread would not release it.
+            services.steps().tasks().execute(() -> later.execute(() -> take(partition, group)));
+        } else {
+            take(partition, group);
+        }
+    }
+
+    /** Returns false if the step is a read for a command whose reply is already too large. */
+    private boolean mayRun(Step step) {
+        int limit = services.limits().requestBytes();
+        if (step.isRead() && step.run.outcomeBytes > limit) {
+            step.error = ApiException.of(
+                    ErrorReason.RESPONSE_TOO_LARGE,
+                    RedisException.replyTooLarge(limit).withoutCode());
+        }
+        return step.error == null;
+    }
+
+    private void take(PartitionId partition, List<Step> group) {
+        var queue = queues.get(partition);
+        queue.groupIsDone(group);
+        for (Step step : group) {
+            if (step.isPending()) {
+                continue;
+            }
+            int bytes = step.outcome == null ? 0 : step.outcome.getSerializedSize();
+
+            long heapBytes = step.outcomeHeapBytes();
+            services.statistics().addLookups(step.outcome);
+            step.run.outcomeBytes += bytes;
+            hold(step.run, heapBytes);
+            window.readsCompleted(step.isRead() ? 1 : 0, heapBytes);
+            if (--step.run.stepsLeft == 0) {
+                finish(step.run);
+            }
+        }
+        if (queue.isIdle()) {
+            queues.remove(partition);
+        } else {
+            ready.add(partition);
+        }
+        onHeldMore.run();
+    }
+
+    private void hold(PendingCommand run, long bytes) {
+        run.heldBytes += bytes;
+        heldBytes += bytes;
+    }
+
+    private void finish(PendingCommand run) {
+        try {
+            // A script may have published before it failed, so this comes first.
+            var published = run.plan.delivered(services.node().pubSub().committed());
+            var invalidated = services.tracking().invalidated(client, run.plan.steps());
+            var following = run.plan.next();
+            if (published == null && invalidated == null) {
+                begin(run, following);
+            } else {
+                await(run, () -> orDone(published).thenCombine(orDone(invalidated), (one, other) -> following));
+            }
+        } catch (RuntimeException failure) {
+            fail(run, failure);
+        }
+    }
+
+    private static CompletionStage<?> orDone(CompletionStage<?> wait) {
+        return wait == null ? CompletableFuture.completedFuture(null) : wait;
+    }
+
+    private void respond(PendingCommand run, Reply reply) {
+        responded(run, reply);
+        if (run.hasBlocked) {
+            dispatch.recorder.streamDone(run.context);
+        } else {
+            dispatch.recorder.done(run.context);
+        }
+    }
+
+    private void fail(PendingCommand run, Throwable failure) {
+        var error = Errors.of(failure);
+        responded(run, Reply.error(error.getMessage()));
+        if (run.hasBlocked) {
+            dispatch.recorder.streamFailed(run.context, Errors.toApiException(error));
+        } else {
+            dispatch.recorder.failed(run.context, Errors.toApiException(error));
+        }
+    }
+
+    private void responded(PendingCommand run, Reply reply) {
+        if (run.running != null) {
+            services.statistics().completed(run.running, run.hasBlocked ? 0 : run.context.elapsedNanos(), reply);
+        }
+        run.reply = run.isSilent ? Reply.NONE : reply;
+        run.earlyOutcomes.close();
+        run.plan = null;
+        isAlone = false;
+        leave(run);
+    }
+
+    private void leave(PendingCommand run) {
+        if (run.isInFlight) {
+            run.isInFlight = false;
+            admission.leave();
+        }
+    }
+
+    /** Removes the next message or reply that can be written; null if there is none. */
+    Reply nextOutput(ReplyWriter writer) {
+        var message = isInsideReply ? null : client.outbox.poll(client.waiter != null);
+        if (message != null || runs.isEmpty() || runs.peek().reply == null) {
+            return message;
+        }
+        var run = runs.peek();
+        var reply = run.reply;
+        writer.protocolIs(run.protocol);
+        var rest = reply.rest();
+        isInsideReply = rest != null;
+        if (isInsideReply) {
+            run.reply = rest;
+        } else {
+            runs.remove();
+            heldBytes -= run.heldBytes;
+            client.outbox.replyWritten();
+            run.afterReply.forEach(Runnable::run);
+        }
+        return reply;
+    }
+}

@@ -128,7 +128,7 @@ class WireTest {
     }
 
     @Test
-    void every_method_of_every_service_is_implemented() {
+    void every_method_of_every_service_is_routed_and_rejects_garbage() {
         for (var file : List.of(
                 KvProto.getDescriptor(),
                 AdminProto.getDescriptor(),

@@ -30,6 +30,7 @@ class PausedNodeIT {
             var paused = cluster.orchestrator();
             Await.until(paused + " has primaries", Duration.ofSeconds(60), () -> cluster.primariesOn(paused) > 0);
             var stale = StaleReader.of(paused, cluster, table, stage.random());
+            int restarts = cluster.restarts();
             stage.say("pauses %s", paused);
             paused.pause();
             load.awaitProgress();
@@ -52,6 +53,8 @@ class PausedNodeIT {
             responses.verifyNoneIsStale();
             cluster.awaitWhole();
             stage.say("%s is back", paused);
+            // Other tests assert that there was no restart, which proves nothing unless one is counted.
+            assertThat(cluster.restarts()).isGreaterThan(restarts);
             load.awaitProgress();
             load.verify();
             stage.say(load.summary());

@@ -59,14 +59,17 @@ class BootstrapIT {
     }
 
     @Test
-    void ofTwoLostNodesOneThatComesBackIsEnough() {
+    void withoutItsMajorityANodeIsAliveButNotReadyAndOneThatComesBackIsEnough() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var n1 = cluster.node(1);
         var n2 = cluster.node(2);
         cluster.kill(cluster.node(3));
         cluster.kill(n2);
+        Probes.awaitFailure(n1, "/ready", "has no primary", "cannot reach a majority of its replicas");
+        Probes.assertPasses(n1, "/startup", "/alive");
         cluster.begin(n2);
         cluster.awaitReady(List.of(n1, n2));
+        Probes.awaitHealthy(n1);
         var table = cluster.client(LIMIT, List.of(n1, n2)).table("default");
         table.set(Load.bytes("a"), Load.bytes("1")).await();
         assertThat(table.get(Load.bytes("a")).await().orElseThrow().utf8()).isEqualTo("1");

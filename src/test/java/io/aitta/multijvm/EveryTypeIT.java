@@ -18,7 +18,7 @@ class EveryTypeIT {
 
     @Test
     void aSnapshotBringsEveryTypeToANewReplica() {
-        var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
+        var cluster = stage.shared(Cluster.Plan.of(3));
         var n3 = cluster.node(3);
         shell = new Shell(cluster.node(1).endpoint().toString());
         run("table create types --single-partition --replicas 3");

@@ -436,7 +436,7 @@
           </systemPropertyVariables>
         </configuration>
         <executions>
-          <execution><goals><goal>integration-test</goal><goal>verify</goal></goals></execution>
+          <execution><id>default</id><goals><goal>integration-test</goal><goal>verify</goal></goals></execution>
         </executions>
       </plugin>
     </plugins>
@@ -462,6 +462,26 @@
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-assembly-plugin</artifactId>
             <executions><execution><phase>pre-integration-test</phase><goals><goal>single</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-failsafe-plugin</artifactId>
+            <executions>
+              <execution>
+                <!-- Two classes at a time: one computes while the other waits for a timeout or a single process. -->
+                <id>default</id>
+                <configuration>
+                  <forkCount>2</forkCount>
+                  <excludedGroups>alone</excludedGroups>
+                </configuration>
+              </execution>
+              <execution>
+                <!-- Tests that assert short times, or take all CPU time. The goal 'verify' above reports their failures too. -->
+                <id>alone</id>
+                <goals><goal>integration-test</goal></goals>
+                <configuration><groups>alone</groups></configuration>
+              </execution>
+            </executions>
           </plugin>
         </plugins>
       </build>

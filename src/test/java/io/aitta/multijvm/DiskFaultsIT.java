@@ -23,12 +23,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** What clients and health probes see while the nodes' file systems are slow, hang, fail or fill up, and afterwards. */
 @Timeout(240)
+@Tag("alone")
 class DiskFaultsIT {
     /** Deadline of each operation, with all its retries. A write on slow disks takes seconds. */
     private static final Duration DEADLINE = Duration.ofSeconds(10);

@@ -16,12 +16,14 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Nodes and replicas are added, moved, removed and lost while clients use the cluster. No request fails; some are slower. */
 @Timeout(600)
+@Tag("alone")
 class ElasticIT {
     /** Number of primaries to transfer. More: {@code mvn verify -Pslow -Dit.test=ElasticIT -Daitta.elastic.transfers=100}. */
     private static final int TRANSFERS = Integer.getInteger("aitta.elastic.transfers", 16);

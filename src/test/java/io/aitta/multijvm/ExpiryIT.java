@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Timeout(600)
 @TestInstance(Lifecycle.PER_CLASS)
+@Tag("alone")
 class ExpiryIT {
     private static final int KEYS = Integer.getInteger("aitta.expiry.keys", 30_000);
     /** Minimum write rate. If writing is slower, the first keys expire while the last ones are still being written. */

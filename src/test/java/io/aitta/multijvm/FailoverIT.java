@@ -14,12 +14,14 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Measures how long partitions accept no writes when a node dies or is half broken, with default settings. */
 @Timeout(240)
+@Tag("alone")
 class FailoverIT {
     private static final Duration LIMIT = Duration.ofSeconds(5);
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(60);

@@ -1,8 +1,13 @@
 package io.aitta.multijvm;
 
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.WRITE;
+
 import io.aitta.config.Directories;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,7 +22,7 @@ import java.util.stream.Stream;
  */
 final class NodeClasses {
     private static final Path TARGET = Path.of("target").toAbsolutePath();
-    private static final Path ARCHIVE = TARGET.resolve("multijvm-classes.jsa");
+    private static final Path ARCHIVE = TARGET.resolve("multijvm-classes-" + Runtime.version() + ".jsa");
     private static final int ARCHIVING_LIMIT_SECONDS = 120;
 
     private static List<String> options;
@@ -47,37 +52,46 @@ final class NodeClasses {
     /** Options for the JVM of a node, which make it use the archive if there is one. */
     static synchronized List<String> options() {
         if (options == null) {
-            options = packagedJar().isPresent() ? List.of("-XX:SharedArchiveFile=" + archive()) : List.of();
+            options = packagedJar()
+                    .map(jar -> List.of("-XX:SharedArchiveFile=" + archiveOf(jar)))
+                    .orElse(List.of());
         }
         return options;
     }
 
-    /** Creates the archive again in every run, because it works only with the same class path and JVM. */
-    private static Path archive() {
-        try {
-            Files.deleteIfExists(ARCHIVE);
-            var data = Files.createTempDirectory("aitta-classes-");
-            var cluster = new Cluster(
-                    Cluster.Plan.of(1), data, TARGET.resolve("multijvm").resolve("classes"));
-            try {
-                var node = cluster.node(1);
-                var jvm = new ArrayList<>(Cluster.jvmOptions("256m"));
-                jvm.add("-XX:ArchiveClassesAtExit=" + ARCHIVE);
-                node.start(jvm, List.of(node.clusterAddress()), List.of());
-                cluster.awaitReady(List.of(node));
-                // Writing the archive takes longer than stop() waits on a busy machine.
-                var process = ProcessHandle.of(node.pid()).orElseThrow();
-                process.destroy();
-                process.onExit()
-                        .orTimeout(ARCHIVING_LIMIT_SECONDS, TimeUnit.SECONDS)
-                        .join();
-            } finally {
-                cluster.close();
-                Directories.delete(data);
+    /** Writes the archive unless there is one for this jar. The lock is for the other JVMs in which tests run. */
+    private static Path archiveOf(Path jar) {
+        try (var lock = FileChannel.open(Path.of(ARCHIVE + ".lock"), CREATE, WRITE)) {
+            lock.lock();
+            if (ARCHIVE.toFile().lastModified() < jar.toFile().lastModified()) {
+                var written = Path.of(ARCHIVE + ".tmp");
+                Files.deleteIfExists(written);
+                write(written);
+                Files.move(written, ARCHIVE, ATOMIC_MOVE);
             }
         } catch (IOException e) {
             throw new UncheckedIOException("the CDS archive cannot be made", e);
         }
         return ARCHIVE;
+    }
+
+    private static void write(Path archive) throws IOException {
+        var data = Files.createTempDirectory("aitta-classes-");
+        try (var cluster =
+                new Cluster(Cluster.Plan.of(1), data, TARGET.resolve("multijvm").resolve("classes"))) {
+            var node = cluster.node(1);
+            var jvm = new ArrayList<>(Cluster.jvmOptions("256m"));
+            jvm.add("-XX:ArchiveClassesAtExit=" + archive);
+            node.start(jvm, List.of(node.clusterAddress()), List.of());
+            cluster.awaitReady(List.of(node));
+            // Writing the archive takes longer than stop() waits on a busy machine.
+            var process = ProcessHandle.of(node.pid()).orElseThrow();
+            process.destroy();
+            process.onExit()
+                    .orTimeout(ARCHIVING_LIMIT_SECONDS, TimeUnit.SECONDS)
+                    .join();
+        } finally {
+            Directories.delete(data);
+        }
     }
 }

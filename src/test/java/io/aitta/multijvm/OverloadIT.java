@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import java.time.Duration;
 import java.util.concurrent.Executors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Overload makes a cluster slow, never unstable. */
 @Timeout(600)
+@Tag("alone")
 class OverloadIT {
     /** The full trial: {@code mvn verify -Pslow -Dit.test=OverloadIT -Daitta.overload.seconds=300}. */
     private static final Duration LENGTH = Duration.ofSeconds(Integer.getInteger("aitta.overload.seconds", 30));

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code deploy/rolling-restart} as operators do, while clients use the cluster. */
 @Timeout(240)
+@Tag("alone")
 class RollingRestartIT {
     private static final Path SCRIPT = Path.of("deploy", "rolling-restart").toAbsolutePath();
     /** The default deadline of clients. */

@@ -40,7 +40,10 @@ final class SharedClusters implements ExtensionContext.Store.CloseableResource {
         while (owner.getTestMethod().isPresent()) {
             owner = owner.getParent().orElseThrow();
         }
-        String name = isUsual ? "shared" : test.getRequiredTestClass().getSimpleName();
+        // Each JVM that runs tests has its own usual cluster, and the name is that of its logs.
+        String name = isUsual
+                ? "shared-" + ProcessHandle.current().pid()
+                : test.getRequiredTestClass().getSimpleName();
         return owner.getStore(ExtensionContext.Namespace.create(SharedClusters.class))
                 .getOrComputeIfAbsent(name, SharedClusters::new, SharedClusters.class);
     }

@@ -13,12 +13,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the smallest and the largest keys and values, more data than memory, and the same keys written many times. Two nodes are enough for the large amounts: each has primaries and secondaries. */
 @Timeout(240)
+@Tag("alone")
 class SizeIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final int MAX_KEY_BYTES = 1 << 10;

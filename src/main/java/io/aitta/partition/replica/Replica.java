@@ -1,15 +1,11 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Operations;
-import io.aitta.kv.WorkMemory;
 import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
-import io.aitta.partition.replica.ReplicaState.Forwarding;
 import io.aitta.partition.replica.ReplicaState.Lingering;
 import io.aitta.partition.replica.ReplicaState.LogFailed;
 import io.aitta.partition.replica.ReplicaState.LogRestarting;
@@ -20,14 +16,12 @@ import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Effect;
-import io.aitta.raft.Input;
 import io.aitta.raft.PeerMessage;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -41,12 +35,9 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * The entry point of one replica, an entity of Cluster Sharding. It collects the writes that arrive while the binlog is
- * busy into one batch, serves reads that the calling thread could not serve, and forwards requests to another primary.
- * Its child {@link ReplicaLog} has the binlog and the protocol, so requests here need not wait for journal writes.
- *
- * <p>All queues are bounded, and every queued request has a deadline. Requests that were not handed to the binlog are
- * rejected, never lost.
+ * The entry point of one replica, an entity of Cluster Sharding. Its child {@link ReplicaLog} has the binlog and the protocol,
+ * so requests need not wait for journal writes: {@link WaitingRequests} batches, serves and forwards them meanwhile. This class
+ * starts and stops the log, and speaks for it when it has failed.
  *
  * <p>Its lifecycle ({@link ReplicaState}):
  *
@@ -210,11 +201,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /** @param response a rejection, or an unknown outcome of a write */
     public record Settled(long correlation, WriteReply response) implements Response {}
 
-    private static final Duration TICK = Duration.ofMillis(20);
     private static final Duration RESTART_MIN = Duration.ofSeconds(1);
     private static final Duration RESTART_MAX = Duration.ofSeconds(10);
-    /** After this many hops, requests pause before they are forwarded, because the nodes disagree about the primary. */
-    private static final int HOPS_WITHOUT_PAUSE = 3;
     /** The maximum number of hops. At least a quarter of a second passes before a request is rejected. */
     static final int MAX_HOPS = 16;
     /** How long a retired replica keeps forwarding requests from nodes with a stale topology. */
@@ -233,21 +221,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private final Consumer<ActorRef<Command>> passivate;
     private final TimerScheduler<Command> timers;
     private final LocalReplica local;
-    private final WriteQueue writes;
-    private final ReadQueue reads;
-    /** The batch that is being written to the binlog; null if there is none. */
-    private List<Write> proposing;
-    /** The number of batches that were sent to this log. */
-    private long proposed;
-
-    /**
-     * When the pacer lets the next batch go, if one is waiting. Never postponed, or busy partitions could starve this
-     * one.
-     */
-    private OptionalLong pacedUntilNanos = OptionalLong.empty();
-
-    /** Whether the log was asked to renew the lease. */
-    private boolean leaseWanted;
+    private final WaitingRequests requests;
 
     private ReplicaState state = new Running();
     private InFlightWrites inFlight;
@@ -279,14 +253,13 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         this.passivate = passivate;
         this.logs = logs;
         this.timers = timers;
-        this.writes = new WriteQueue(replicaContext.limits());
         this.local = new LocalReplica(
                 replicaContext.self(),
                 id,
                 context.getSelf(),
                 replicaContext.store().replica(id),
                 replicaContext.replicas());
-        this.reads = new ReadQueue(local, replicaContext);
+        this.requests = new WaitingRequests(id, replicaContext, local, timers, () -> state);
         startLog();
         replicaContext.replicas().add(local);
         if (replicaContext.replicas().leaving().contains(id)) {
@@ -317,233 +290,31 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 .build();
     }
 
-    // ---- writes -------------------------------------------------------------------------------------------------
+    // ---- requests and the log's progress ------------------------------------------------------------------------
 
     private Behavior<Command> onWrite(Write write) {
-        if (write.isLate(local.nowNanos())) {
-            rejectLate(write);
-            return this;
-        }
-        if (!writes.offer(write, this::queueShareBytes)) {
-            write.reject(
-                    ErrorReason.OVERLOADED,
-                    writes.isEmpty()
-                            ? WorkMemory.Exhausted.MESSAGE
-                            : "partition " + id + " has " + writes.count() + " writes of " + writes.bytes()
-                                    + " bytes waiting");
-        }
-        handleWaiting();
+        requests.onWrite(write);
         return this;
     }
 
-    /** This replica's queue limit, which keeps all replicas of the node within a twelfth of the heap. */
-    private long queueShareBytes() {
-        long others = replicaContext.replicas().all().stream()
-                .filter(replica -> replica != local)
-                .mapToLong(replica -> replica.queuedWriteBytes)
-                .sum();
-        return Runtime.getRuntime().maxMemory() / 12 - others - proposingBytes();
+    private Behavior<Command> onRead(Read read) {
+        requests.onRead(read);
+        return this;
     }
 
-    private long proposingBytes() {
-        long bytes = 0;
-        for (var write : proposing == null ? List.<Write>of() : proposing) {
-            bytes += write.bytes();
-        }
-        return bytes;
-    }
-
-    /**
-     * Rejects batches that only add data if a disk is nearly full, so that they take no log entry. Writes to {@code _meta} pass, because changes of tables
-     * and moves can free space.
-     */
-    private void rejectGrowthIfDiskIsFull(Status status) {
-        if (!id.equals(PartitionId.META)) {
-            replicaContext
-                    .replicas()
-                    .disks()
-                    .growthRejection(status.membership())
-                    .ifPresent(
-                            why -> writes.takeOut(Operations::adds, write -> write.reject(ErrorReason.DISK_FULL, why)));
-        }
-    }
-
-    private void propose() {
-        long now = local.nowNanos();
-        var throttle = local.throttle;
-        // Topology changes are not paced: they are small, and may reduce the load on the store.
-        if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
-            pacedUntilNanos =
-                    OptionalLong.of(now + replicaContext.replicas().pacer().delayNanos(now));
-        }
-        long pauseNanos = Math.max(pacedUntilNanos.orElse(now) - now, throttle.nextBatchAtNanos(now) - now);
-        if (pauseNanos > 0) {
-            if (!timers.isTimerActive(Signal.NEXT_BATCH)) {
-                timers.startSingleTimer(Signal.NEXT_BATCH, Duration.ofNanos(pauseNanos));
-            }
-            return;
-        }
-        pacedUntilNanos = OptionalLong.empty();
-        int mostOperations =
-                throttle.mostOperations(writes.count(), replicaContext.limits().batchOperations());
-        var batch = writes.takeBatch(mostOperations, now, Replica::rejectLate);
-        if (batch.isEmpty()) {
-            return;
-        }
-
-        throttle.batchWent(now);
-        proposing = batch;
-        proposed++;
-        local.log.tell(new ReplicaLog.Propose(batch, mostOperations));
+    private Behavior<Command> onTick() {
+        requests.onTick();
+        return this;
     }
 
     private Behavior<Command> onAppended(Appended appended) {
-        proposing = null;
-        writes.putBack(appended.rest());
-        handleWaiting();
+        requests.onAppended(appended);
         return stopLogIfDone();
     }
 
     private Behavior<Command> onReturned(Returned returned) {
-        proposing = null;
-        if (returned.reason() == Effect.Reason.NO_QUORUM) {
-            returned.writes().forEach(write -> write.reject(ErrorReason.NO_QUORUM, returned.message()));
-        } else {
-            writes.putBack(returned.writes());
-        }
-        handleWaiting();
+        requests.onReturned(returned);
         return stopLogIfDone();
-    }
-
-    // ---- reads --------------------------------------------------------------------------------------------------
-
-    private Behavior<Command> onRead(Read read) {
-        reads.take(read);
-        if (!reads.isEmpty()) {
-            // Set before the reads are tried, so that the log reports progress from then on.
-            local.requestsWait = true;
-            handleWaiting();
-        }
-        return this;
-    }
-
-    // ---- waiting requests ---------------------------------------------------------------------------------------
-
-    /** Handles the waiting writes and reads that can be handled now. */
-    private void handleWaiting() {
-        handleWaiting(false);
-    }
-
-    /** @param ticked whether some time has passed since the last call with true */
-    private void handleWaiting(boolean ticked) {
-        if (state instanceof Forwarding forwarding) {
-            forwarding.successor().ifPresent(node -> forward(node, true));
-            return;
-        }
-        reads.serveSessions();
-        var status = local.status().orElse(null);
-        var stall = local.stalls.stall();
-        if (stall.isPresent()) {
-            rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
-        } else if (status == null) {
-            // The topology may still name this node as primary. For _meta, correcting that takes a write, so writes
-            // must still be forwarded.
-            (state instanceof Running ? primaryByTopology() : successor()).ifPresent(node -> forward(node, ticked));
-        } else if (!(writes.isEmpty() && reads.isEmpty())) {
-            handleWaiting(status, ticked);
-        }
-        local.queuedWrites = writes.count();
-        local.queuedWriteBytes = writes.bytes() + proposingBytes();
-        local.requestsWait = !reads.isEmpty() || !writes.isEmpty() && proposing == null;
-        if (!(reads.isEmpty() && writes.isEmpty()) && !timers.isTimerActive(Signal.TICK)) {
-            timers.startSingleTimer(Signal.TICK, reads.sessionsWait() ? ReadQueue.SESSION_TIMEOUT : TICK);
-        }
-    }
-
-    private void handleWaiting(Status status, boolean ticked) {
-        boolean isPrimary = status.role() == Status.Role.PRIMARY;
-        if (!status.quorumReachable() && !status.membership().voters().isEmpty()) {
-            rejectForLackOfMajority(status);
-        } else if (isPrimary && !status.transferring()) {
-            if (!reads.serveAll()) {
-                renewLease();
-            }
-            if (proposing == null && mayProposeNext(status)) {
-                if (replicaContext.replicas().clock().isSure()) {
-                    rejectGrowthIfDiskIsFull(status);
-                    propose();
-                } else {
-                    // The responses to the lease request also carry the clocks of the other nodes.
-                    renewLease();
-                }
-            }
-        } else if (!isPrimary) {
-            // Do not forward to a primary whose node votes but cannot take requests. It is about to transfer its role.
-            primaryElsewhere(status)
-                    .filter(replicaContext::reaches)
-                    .or(() -> primaryByTopology(status))
-                    .ifPresent(primary -> forward(primary, ticked));
-        }
-    }
-
-    /**
-     * Whether the next batch may be proposed. While a batch is not committed, later writes are collected, unless they
-     * fill a batch. The cost of a batch hardly depends on its size, so under load fewer and larger batches have a
-     * higher throughput.
-     */
-    private boolean mayProposeNext(Status status) {
-        long uncommitted = status.lastIndex().value() - status.commitIndex().value();
-        return uncommitted == 0
-                ? !writes.isEmpty()
-                : writes.fillBatch()
-                        && local.batchesMayOverlap
-                        && uncommitted < replicaContext.replication().maxUncommitted();
-    }
-
-    /**
-     * The primary according to the topology, if this replica is not in its group yet. It then gets no messages from the
-     * primary.
-     */
-    private Optional<NodeId> primaryByTopology(Status status) {
-        return status.membership().contains(replicaContext.self()) ? Optional.empty() : primaryByTopology();
-    }
-
-    private Optional<NodeId> primaryByTopology() {
-        return replicaContext.placements().primaryOf(id).filter(replicaContext::reaches);
-    }
-
-    private static boolean isPrimary(Status status) {
-        return status.role() == Status.Role.PRIMARY;
-    }
-
-    private Optional<NodeId> primaryElsewhere(Status status) {
-        return status.primary().filter(node -> !node.equals(replicaContext.self()));
-    }
-
-    private void rejectForLackOfMajority(Status status) {
-        var voters = status.membership().voters();
-        var stalled =
-                voters.stream().filter(replicaContext.health()::hasHungDisk).toList();
-        var missing = voters.stream()
-                .filter(node -> !node.equals(replicaContext.self())
-                        && !replicaContext.health().isConnected(node))
-                .toList();
-        var rejection = Rejection.unreachable(
-                stalled,
-                replicaContext.self() + " reaches no majority of the voters " + voters + " of partition " + id + ": "
-                        + missing + " cannot be reached");
-        rejectAll(rejection.reason(), rejection.message());
-    }
-
-    /**
-     * Asks the log to renew the lease, at most once per tick, however many reads wait and however often the log reports
-     * progress.
-     */
-    private void renewLease() {
-        if (!leaseWanted) {
-            leaseWanted = true;
-            local.decide(new Input.ConfirmLease());
-        }
     }
 
     private Behavior<Command> onProgress() {
@@ -552,14 +323,14 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             state = state.afterStatus();
         }
         status.ifPresent(this::reportIfPrimary);
-        handleWaiting();
+        requests.handleWaiting();
         status.ifPresent(this::noteTransfer);
         return this;
     }
 
     private void noteTransfer(Status status) {
         long since = local.transferSinceNanos;
-        if (since != 0 && primaryElsewhere(status).isPresent()) {
+        if (since != 0 && requests.primaryElsewhere(status).isPresent()) {
             long waited = local.nowNanos() - since;
             replicaContext.replicas().primaryTransfers().add(waited);
             replicaContext.metrics().primaryTransferred(waited);
@@ -579,56 +350,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
     }
 
-    /** Sends all requests waiting for a primary to that node. */
-    private void forward(NodeId primary, boolean ticked) {
-        if (!ticked && (writes.hopsOfFirst() >= HOPS_WITHOUT_PAUSE || reads.hopsOfFirst() >= HOPS_WITHOUT_PAUSE)) {
-            return;
-        }
-        var entity = replicaContext.refs().of(id, primary);
-        writes.drain(write -> forward(write, entity));
-        reads.drainForPrimary(read -> forward(read, entity));
-    }
-
-    private void forward(Request request, ReplicaRefs.Ref to) {
-        if (request.hops() >= MAX_HOPS) {
-            request.reject(
-                    ErrorReason.NO_PRIMARY, "forwarded " + MAX_HOPS + " times without finding the primary of " + id);
-        } else {
-            request.forward(to);
-        }
-    }
-
-    private Behavior<Command> onTick() {
-        leaseWanted = false;
-        long now = local.nowNanos();
-        var message = "partition " + id + " had no primary in time";
-        boolean isPrimary = local.isPrimary();
-        writes.expire(now, write -> {
-            if (isPrimary) {
-                rejectLate(write);
-            } else {
-                write.reject(ErrorReason.NO_PRIMARY, message);
-            }
-        });
-        reads.expire(now, message);
-        handleWaiting(true);
-        return this;
-    }
-
-    private static void rejectLate(Write write) {
-        write.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the write was begun");
-    }
-
-    private void rejectAll(ErrorReason reason, String message) {
-        writes.drain(write -> write.reject(reason, message));
-        reads.rejectAll(reason, message);
-    }
-
     // ---- starting and stopping the log -------------------------------------------------------------------------
 
     private void startLog() {
         inFlight = new InFlightWrites(replicaContext.replicas().clock()::nanos, replicaContext.metrics());
-        proposed = 0;
+        requests.onLogStarted();
         var log = getContext()
                 .spawnAnonymous(
                         logs.create(id, replicaContext, local, inFlight),
@@ -642,7 +368,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * primary.
      */
     private Behavior<Command> onLogGone() {
-        takeBackProposal();
+        requests.takeBackProposal(inFlight);
         if (state instanceof Stopping stopping) {
             return onLogStopped(stopping);
         }
@@ -654,13 +380,15 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         timers.startSingleTimer(Signal.RESTART_LOG, restartAfter);
         restartAfter =
                 restartAfter.multipliedBy(2).compareTo(RESTART_MAX) < 0 ? restartAfter.multipliedBy(2) : RESTART_MAX;
-        handleWaiting();
+        requests.handleWaiting();
         return this;
     }
 
     /** Stops local reads, and returns the new value of {@link ReplicaState#resigned}. */
     private Optional<Status> withdraw() {
-        var resigned = local.status().filter(Replica::isPrimary).or(state::resigned);
+        var resigned = local.status()
+                .filter(status -> status.role() == Status.Role.PRIMARY)
+                .or(state::resigned);
         local.publish(null);
         return resigned;
     }
@@ -675,14 +403,6 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 replicaContext.transport().post(id, peer, new PeerMessage.Resigned(resigned.term()));
             }
         }
-    }
-
-    /** Requeues the proposed writes that the log did not process. The others have completed or are in flight. */
-    private void takeBackProposal() {
-        if (proposing != null) {
-            writes.putBack(inFlight.begun() < proposed ? proposing : inFlight.rest());
-        }
-        proposing = null;
     }
 
     private Behavior<Command> onLogTerminated() {
@@ -722,12 +442,12 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             return this;
         }
         boolean isLogGone = state instanceof LogFailed;
-        var successor = successor();
+        var successor = requests.successor();
         replicaContext.replicas().remove(local);
         var stopping = new Stopping(cause, successor, withdraw());
         state = stopping;
-        reads.letSessionsWaitForPrimary();
-        handleWaiting();
+        requests.letSessionsWaitForPrimary();
+        requests.handleWaiting();
         return isLogGone ? onLogStopped(stopping) : stopLogIfDone();
     }
 
@@ -736,18 +456,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * usually returned and can be forwarded.
      */
     private Behavior<Command> stopLogIfDone() {
-        if (state instanceof Stopping && !(state.isRetired() && proposing != null)) {
+        if (state instanceof Stopping && !(state.isRetired() && requests.isProposing())) {
             getContext().stop(local.log);
         }
         return this;
-    }
-
-    /** The node that gets the requests: the primary, or another node that may know it. */
-    private Optional<NodeId> successor() {
-        return local.status().flatMap(this::primaryElsewhere).or(() -> replicaContext
-                .placements()
-                .nodesFor(id, replicaContext::reaches)
-                .findFirst());
     }
 
     /** The log has stopped. */
@@ -757,7 +469,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         // This node may stay reachable for several seconds, so the peers would not notice that their primary is gone.
         resigned.ifPresent(this::announceResignation);
         timers.cancelAll();
-        handleWaiting();
+        requests.handleWaiting();
         if (stopping.cause() != StopCause.RETIRE) {
             return Behaviors.stopped();
         }
@@ -769,12 +481,12 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private Behavior<Command> onPostStop() {
         replicaContext.replicas().remove(local);
         local.publish(null);
-        takeBackProposal();
+        requests.takeBackProposal(inFlight);
         inFlight.respondAllUnknown("node " + replicaContext.self() + " stopped");
         var message = state.isRetired()
                 ? "the replica of " + id + " on " + replicaContext.self() + " was removed"
                 : "node " + replicaContext.self() + " is stopping";
-        rejectAll(ErrorReason.STOPPING, message);
+        requests.rejectAll(ErrorReason.STOPPING, message);
         return this;
     }
 }

@@ -5,7 +5,8 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.BinlogEvent;
-import io.aitta.raft.Effect;
+import io.aitta.raft.Effect.ReadLog;
+import io.aitta.raft.Effect.Reason;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
@@ -42,6 +43,7 @@ import org.apache.pekko.persistence.typed.SnapshotAdapter;
 import org.apache.pekko.persistence.typed.SnapshotCompleted;
 import org.apache.pekko.persistence.typed.SnapshotFailed;
 import org.apache.pekko.persistence.typed.javadsl.CommandHandler;
+import org.apache.pekko.persistence.typed.javadsl.Effect;
 import org.apache.pekko.persistence.typed.javadsl.EventHandler;
 import org.apache.pekko.persistence.typed.javadsl.EventSourcedBehavior;
 import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
@@ -49,7 +51,8 @@ import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
 /**
  * The binlog of one replica and its part in the replication protocol. The command handler calls {@code decide} of
  * {@link RaftNode}, the event handler calls {@code evolve}. Messages that promise something are sent after the events
- * are on disk. All decisions are in {@code RaftNode}, not here.
+ * are on disk. All decisions are in {@code RaftNode}, not here. {@link RaftEffects} carries them out, and
+ * {@link StatusPublisher} shows them to other threads.
  *
  * <p>It stops when the journal or the store fails. Its parent {@link Replica} then handles the failure.
  */
@@ -82,10 +85,13 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** The entries that the store lacks were read from the journal, so the replica can start. */
     private record Begin(List<EventRow> rows) implements Command {}
 
+    /** @param input tells {@link RaftNode} whether to bootstrap or join its group */
+    private record EnterGroup(Input input) implements Command {}
+
     /** @param peer the node for which the entries were read; this node if they were read at startup */
     private record ReadFailed(NodeId peer, LogIndex from, Throwable cause) implements Command {}
 
-    private record EntriesRead(Effect.ReadLog request, List<EventRow> rows) implements Command {}
+    private record EntriesRead(ReadLog request, List<EventRow> rows) implements Command {}
 
     /** A fetch of a snapshot has finished. {@code snapshot} is empty if it failed. */
     record Fetched(ActorRef<SnapshotFetcher.Command> by, Optional<SnapshotFetcher.Snapshot> snapshot)
@@ -93,6 +99,15 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     /** A part of the history of the snapshot that is being fetched. The fetcher is told when it is durable. */
     record KeepHistory(ActorRef<SnapshotFetcher.Command> by, BinlogEvent.HistoryFetched part) implements Command {}
+
+    /** A log passes through these in order. Until it is RUNNING, it stashes all commands but the one that it waits for. */
+    private enum Phase {
+        /** The binlog is being replayed, and the entries that the store lacks are read. Ends with {@link Begin}. */
+        RECOVERING,
+        /** {@link RaftNode} has started, but does not know its group yet. Ends with {@link EnterGroup}. */
+        STARTING,
+        RUNNING
+    }
 
     /** The history that stays on a nearly full disk, so that watchers that keep up are not affected. */
     private static final long MIN_KEEP_BYTES = 1 << 20;
@@ -112,20 +127,16 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private final Proposer proposer;
     private final ActorRef<Replica.Command> parent;
     private final IncomingSnapshot snapshot;
+    private final RaftEffects effects;
     private final Corruption corruption;
 
-    /** Null until the binlog was replayed. */
-    private RaftNode raft;
+    private Phase phase = Phase.RECOVERING;
 
-    /**
-     * The input that tells {@link RaftNode} whether to bootstrap or join its group. All other commands are stashed
-     * until this instance arrives. Null afterwards.
-     */
-    private Decide bootstrapOrJoin;
+    // These are null while RECOVERING.
+    private RaftNode raft;
+    private StatusPublisher publisher;
 
     private long timerAt = Long.MAX_VALUE;
-    /** The bytes of the batch that {@link RaftNode} is asked to append to the log; 0 if there is none. */
-    private int proposedBytes;
 
     static Behavior<Command> create(
             PartitionId id, ReplicaContext replicaContext, LocalReplica local, InFlightWrites inFlight) {
@@ -170,6 +181,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         this.parent = local.actor();
         this.corruption = replicaContext.replicas().corruption();
         this.snapshot = new IncomingSnapshot(context, replicaContext, local);
+        this.effects = new RaftEffects(context, replicaContext, local, inFlight, proposer, snapshot, this::readForPeer);
     }
 
     /**
@@ -198,7 +210,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     @Override
     public EventHandler<BinlogState, BinlogEvent> eventHandler() {
-        return (state, event) -> raft == null ? recovering(() -> state.evolve(event)) : state.evolve(event);
+        return (state, event) ->
+                phase == Phase.RECOVERING ? recovering(() -> state.evolve(event)) : state.evolve(event);
     }
 
     /** Runs a recovery step. An invariant violation here means that the data on disk is inconsistent. */
@@ -217,57 +230,51 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     @Override
     public CommandHandler<Command, BinlogEvent, BinlogState> commandHandler() {
-        return (state, command) -> {
-            if (raft == null) {
-                return beforeStart(state, command);
-            }
-            if (bootstrapOrJoin != null) {
-                if (command != bootstrapOrJoin) {
-                    return Effect().stash();
-                }
-                replicaContext.splits().parentOf(id).ifPresent(from -> prepareElection(from.id(), state));
-                var ready = raft.decide(bootstrapOrJoin.input(), local.nowNanos());
-                bootstrapOrJoin = null;
-                return handleReady(ready, state, true, () -> {});
-            }
-            if (command instanceof Propose propose) {
-                return propose(propose.writes(), propose.mostOperations(), state);
-            }
-            if (command instanceof ConnectionLost lost) {
-                proposer.forgetWaitersOf(lost.node());
-                return Effect().none();
-            }
-            if (command instanceof SplitIfDue) {
-                return splitIfDue(state);
-            }
-            if (command instanceof EntriesRead read) {
-                var entries = entriesOf(
-                        state,
-                        read.rows(),
-                        read.request().from(),
-                        read.request().to());
-                return decide(new Input.LogRead(read.request().peer(), entries), state);
-            }
-            if (command instanceof Fetched fetched) {
-                return onFetched(fetched, state);
-            }
-            if (command instanceof KeepHistory keep) {
-                return snapshot.isFetchedBy(keep.by())
-                        ? Effect().persist(keep.part()).thenRun(() -> keep.by().tell(SnapshotFetcher.Next.INSTANCE))
-                        : Effect().none();
-            }
-            if (command instanceof Decide decide && decide.input() instanceof Input.StoreFlushed flushed) {
-                return checkpoint(flushed, state);
-            }
-            if (command instanceof Inspect inspect) {
-                inspect.response().complete(report());
-                return Effect().none();
-            }
-            if (command instanceof Perform perform) {
-                return perform(perform, state);
-            }
-            return decide(inputOf(command), state);
+        return (state, command) -> switch (phase) {
+            case RECOVERING -> beforeStart(state, command);
+            case STARTING ->
+                command instanceof EnterGroup enter
+                        ? enterGroup(enter.input(), state)
+                        : Effect().stash();
+            case RUNNING -> run(command, state);
         };
+    }
+
+    private Effect<BinlogEvent, BinlogState> run(Command command, BinlogState state) {
+        if (command instanceof Propose propose) {
+            return propose(propose.writes(), propose.mostOperations(), state);
+        }
+        if (command instanceof ConnectionLost lost) {
+            proposer.forgetWaitersOf(lost.node());
+            return Effect().none();
+        }
+        if (command instanceof SplitIfDue) {
+            return splitIfDue(state);
+        }
+        if (command instanceof EntriesRead read) {
+            var entries = entriesOf(
+                    state, read.rows(), read.request().from(), read.request().to());
+            return decide(new Input.LogRead(read.request().peer(), entries), state);
+        }
+        if (command instanceof Fetched fetched) {
+            return onFetched(fetched, state);
+        }
+        if (command instanceof KeepHistory keep) {
+            return snapshot.isFetchedBy(keep.by())
+                    ? Effect().persist(keep.part()).thenRun(() -> keep.by().tell(SnapshotFetcher.Next.INSTANCE))
+                    : Effect().none();
+        }
+        if (command instanceof Decide decide && decide.input() instanceof Input.StoreFlushed flushed) {
+            return checkpoint(flushed, state);
+        }
+        if (command instanceof Inspect inspect) {
+            inspect.response().complete(report());
+            return Effect().none();
+        }
+        if (command instanceof Perform perform) {
+            return perform(perform, state);
+        }
+        return decide(inputOf(command), state);
     }
 
     private Input inputOf(Command command) {
@@ -325,6 +332,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
     }
 
+    private void readForPeer(ReadLog read, BinlogState state) {
+        readLog(read.peer(), read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
+    }
+
     private void readLog(
             NodeId peer, LogIndex from, long maxBytes, BinlogState state, Function<List<EventRow>, Command> then) {
         // Later rows hold no entries of the log, but may hold the history of aborted snapshot transfers.
@@ -334,8 +345,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 (rows, failure) -> failure == null ? then.apply(rows) : new ReadFailed(peer, from, failure));
     }
 
-    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> beforeStart(
-            BinlogState state, Command command) {
+    private Effect<BinlogEvent, BinlogState> beforeStart(BinlogState state, Command command) {
         if (command instanceof ReadFailed failed) {
             throw new IllegalStateException(
                     "the binlog of " + id + " cannot continue from entry " + failed.from(), failed.cause());
@@ -366,6 +376,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 durable,
                 replicaContext.jitter(),
                 SafetyRules.RAFT);
+        publisher = new StatusPublisher(raft, replicaContext, local, proposer, context.getSelf());
+        phase = Phase.STARTING;
         var membership = BinlogCodec.decode(applyState.getMembership());
         var ready = recovering(
                 () -> raft.start(local.nowNanos(), applied, new Term(applyState.getAppliedTerm()), membership));
@@ -380,7 +392,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 // A restored disk may have forgotten a child together with its votes.
                 .filter(voters -> !replicaContext.replicas().isDiskRestored
                         || replicaContext.splits().parentOf(id).isEmpty());
-        bootstrapOrJoin = new Decide(
+        var bootstrapOrJoin = new EnterGroup(
                 initialVoters.isPresent()
                         ? new Input.Bootstrap(initialVoters.get())
                         : new Input.Join(replicaContext.placements().termOf(id)));
@@ -395,6 +407,13 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                         applied);
         local.changes().suspend();
         return handleReady(ready, state, false, () -> openChanges(state));
+    }
+
+    private Effect<BinlogEvent, BinlogState> enterGroup(Input input, BinlogState state) {
+        replicaContext.splits().parentOf(id).ifPresent(from -> prepareElection(from.id(), state));
+        var ready = raft.decide(input, local.nowNanos());
+        phase = Phase.RUNNING;
+        return handleReady(ready, state, true, () -> {});
     }
 
     /** A child that has missed its split starts with an empty log. It may vote, but must never be elected without data. */
@@ -417,19 +436,19 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     // ---- steps --------------------------------------------------------------------------------------------------
 
-    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> decide(
-            Input input, BinlogState state) {
+    private Effect<BinlogEvent, BinlogState> decide(Input input, BinlogState state) {
         return handleReady(raft.decide(input, local.nowNanos()), state, false, () -> {});
     }
 
     /** Evaluates writes and appends their effects to the log, or gives them back unevaluated. */
-    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> propose(
+    private Effect<BinlogEvent, BinlogState> propose(
             List<Replica.Write> writes, int mostOperations, BinlogState state) {
         var status = raft.status(local.nowNanos());
         var declined = raft.checkProposal()
                 .or(() -> proposer.mayEvaluate(status)
                         ? Optional.empty()
-                        : Optional.of(new Effect.Declined(Effect.Reason.WINDOW_FULL, "the log is not applied yet")));
+                        : Optional.of(
+                                new io.aitta.raft.Effect.Declined(Reason.WINDOW_FULL, "the log is not applied yet")));
         if (declined.isPresent()) {
             inFlight.decline(writes);
             // Publish first, so that the parent sees the status that caused the batch to be declined.
@@ -447,12 +466,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             return Effect().none();
         }
         replicaContext.metrics().expired(proposal.expiredKeys());
-        proposedBytes = proposal.entry().length;
-        replicaContext.replicas().pacer().proposed(proposedBytes, local.nowNanos());
+        effects.expectBatch(proposal.entry().length);
+        replicaContext.replicas().pacer().proposed(proposal.entry().length, local.nowNanos());
         return decide(new Input.Propose(proposal.entry()), state);
     }
 
-    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> splitIfDue(BinlogState state) {
+    private Effect<BinlogEvent, BinlogState> splitIfDue(BinlogState state) {
         var status = raft.status(local.nowNanos());
         return dueSplit(status)
                 .map(split -> decide(new Input.Propose(local.stalls.watch(() -> proposer.split(split, status))), state))
@@ -466,8 +485,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 : Optional.empty();
     }
 
-    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> onFetched(
-            Fetched fetched, BinlogState state) {
+    private Effect<BinlogEvent, BinlogState> onFetched(Fetched fetched, BinlogState state) {
         var input = snapshot.fetched(fetched);
         if (input.isEmpty()) {
             return Effect().none();
@@ -481,10 +499,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     /** @param after runs when the events are durable and all effects are done */
-    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> handleReady(
+    private Effect<BinlogEvent, BinlogState> handleReady(
             Ready ready, BinlogState state, boolean unstash, Runnable after) {
-        ready.before().forEach(effect -> perform(effect, state));
-        publishNewPrimary();
+        ready.before().forEach(effect -> effects.perform(effect, state));
+        publisher.publishNewPrimary();
         send(ready.early());
         if (ready.events().isEmpty()) {
             finish(ready, state);
@@ -503,172 +521,23 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     private void finish(Ready ready, BinlogState state) {
         send(ready.late());
-        ready.effects().forEach(effect -> perform(effect, state));
+        ready.effects().forEach(effect -> effects.perform(effect, state));
     }
 
     private void send(List<Ready.Outgoing> messages) {
-        revokeLease();
+        publisher.revokeLease();
         for (var outgoing : messages) {
             replicaContext.transport().post(id, outgoing.to(), outgoing.message());
         }
     }
 
-    private void perform(Effect effect, BinlogState state) {
-        if (effect instanceof Effect.Apply apply) {
-            apply(apply, state);
-        } else if (effect instanceof Effect.Accepted accepted) {
-            int writes = inFlight.accepted(accepted.index(), accepted.term());
-            if (proposedBytes > 0) {
-                replicaContext.replicas().writesOrdered.add(writes);
-                replicaContext.metrics().ordered(writes, proposedBytes);
-                proposedBytes = 0;
-                parent.tell(new Replica.Appended(inFlight.rest()));
-            }
-        } else if (effect instanceof Effect.Declined declined) {
-            context.getLog().debug("Replica {} declined: {}", id, declined.message());
-        } else if (effect instanceof Effect.ReadLog read) {
-            readLog(read.peer(), read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
-        } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
-            local.awaitsSnapshot = true;
-            local.notifyProgress();
-            snapshot.fetch(fetchFrom.from());
-        } else if (effect instanceof Effect.InstallSnapshot) {
-            local.changes().suspend();
-            var index = local.stalls.watch(snapshot::install);
-            inFlight.skippedTo(index);
-            local.awaitsSnapshot = false;
-            local.notifyProgress();
-            replicaContext.replicas().onSlotsChanged.run();
-            replicaContext.metrics().snapshotInstalled();
-            context.getLog().info("Replica {} installed a snapshot up to {}", id, index);
-        } else if (effect instanceof Effect.DiscardSnapshot) {
-            snapshot.discard();
-        } else if (effect instanceof Effect.VoteLost lost) {
-            replicaContext.replicas().isDiskRestored = true;
-            context.getLog()
-                    .error(
-                            "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
-                                    + " acknowledged entries up to {}. It does not vote until it has installed a snapshot.",
-                            id,
-                            lost.lastIndex(),
-                            lost.acknowledged());
-        }
-    }
-
-    private void apply(Effect.Apply apply, BinlogState state) {
-        // A secondary's acknowledgement need not wait for its store.
-        Round.beforeSlowStep();
-        var owned = local.slots();
-        for (var index = apply.from(); !index.isAfter(apply.to()); index = index.next()) {
-            var entry = state.durable().log().entry(index);
-            local.applying = index.value();
-            inFlight.applying(index);
-            local.changes().add(entry, replicaContext.replication().residentBytes());
-            long beginNanos = System.nanoTime();
-            local.stalls.watch(() -> {
-                applyToStore(entry, state);
-                return null;
-            });
-            local.load().worked(System.nanoTime() - beginNanos);
-            inFlight.applied(index, entry.term());
-        }
-        if (!owned.equals(local.slots())) {
-            context.getLog()
-                    .info(
-                            "Replica {} has split, and keeps the slots up to {}",
-                            id,
-                            local.slots().last());
-            replicaContext.replicas().onSlotsChanged.run();
-        }
-        // An offer that was sent before the last snapshot was installed may have started another fetch.
-        snapshot.cancel();
-        local.awaitsSnapshot = false;
-        local.notifyProgress();
-    }
-
-    /**
-     * Applies an entry. Every term starts with an entry without data, so the store's apply state always has the
-     * membership.
-     */
-    private void applyToStore(Entry entry, BinlogState state) {
-        long index = entry.index().value();
-        long term = entry.term().value();
-
-        if (entry.command() instanceof io.aitta.raft.Command.Data data) {
-            local.store().apply(index, term, data.batch());
-            proposer.applied(entry.term());
-            replicaContext.replicas().bytesApplied.add(data.batch().length);
-        } else {
-            local.store().skip(index, term, state.durable().log().membershipAt(entry.index()));
-        }
-        local.applied(entry);
-    }
-
-    /** Revokes the lease for local readers before a message is sent that may make another replica primary. */
-    private void revokeLease() {
-        var published = local.status().orElse(null);
-        if (published != null && published.serving() && !raft.isServing()) {
-            local.publish(published.withoutLease());
-        }
-    }
-
-    /**
-     * Publishes a new primary immediately, so that waiting requests are forwarded before its first entry is on disk
-     * here. If this replica is the new primary, its parent must know first, because it has to tell the others if the
-     * binlog fails now. A candidate publishes that it has no primary before it requests votes: a peer that is about to
-     * discard its votes relies on it.
-     */
-    private void publishNewPrimary() {
-        var published = local.status().orElse(null);
-        var primary = raft.knownPrimary();
-        if (published != null
-                && !primary.equals(published.primary())
-                && (primary.isPresent() || published.role() != Status.Role.PRIMARY)) {
-            local.publish(raft.status(local.nowNanos()));
-            parent.tell(Replica.Signal.LOG_PROGRESSED);
-        }
-    }
-
-    /** Publishes the status. Wakes the parent if it waits, or if something changed that affects routing. */
+    /** Publishes the status, and schedules the work that it calls for. */
     private void publish() {
-        var before = local.status().orElse(null);
-        var now = raft.status(local.nowNanos());
-        proposer.onStatus(now);
-        local.batchesMayOverlap = proposer.mayOverlap();
-        if (now.transferring() && (before == null || !before.transferring())) {
-            local.transferSinceNanos = local.nowNanos();
-        }
-        local.leasedSinceNanos =
-                now.leasedSinceNanos(replicaContext.replication().leaseNanos());
-        local.publish(now);
-        local.slowedFor().ifPresent(learner -> local.throttle.look(raft.lagOf(learner), local.nowNanos()));
-        if (local.requestsWait || before == null || changes(before, now)) {
-            parent.tell(Replica.Signal.LOG_PROGRESSED);
-        }
-        if (before == null || !before.membership().equals(now.membership())) {
-            reportUnreachable(now.membership().all());
-        }
+        var now = publisher.publish();
         if (dueSplit(now).isPresent()) {
             context.getSelf().tell(SplitIfDue.INSTANCE);
         }
         scheduleWakeUp();
-    }
-
-    private void reportUnreachable(List<NodeId> peers) {
-        for (var peer : peers) {
-            if (!peer.equals(replicaContext.self()) && !replicaContext.health().isConnected(peer)) {
-                context.getSelf().tell(new Reachability(peer));
-            }
-        }
-    }
-
-    private static boolean changes(Status before, Status now) {
-        return before.role() != now.role()
-                || !before.term().equals(now.term())
-                || !before.primary().equals(now.primary())
-                || before.serving() != now.serving()
-                || before.quorumReachable() != now.quorumReachable()
-                || before.transferring() != now.transferring();
     }
 
     /**
@@ -697,8 +566,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                         local.slowedFor().orElse(null)));
     }
 
-    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> perform(
-            Perform perform, BinlogState state) {
+    private Effect<BinlogEvent, BinlogState> perform(Perform perform, BinlogState state) {
         var adminCommand = perform.adminCommand();
         var status = raft.status(local.nowNanos());
         boolean isForSurvivors = adminCommand instanceof ReplicaCommand.Recover;
@@ -719,8 +587,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         var ready = raft.decide(inputOf(adminCommand), local.nowNanos());
         // Here a Declined effect refers to the admin command, not to a write batch, so handle it separately.
         var declined = ready.effects().stream()
-                .filter(Effect.Declined.class::isInstance)
-                .map(Effect.Declined.class::cast)
+                .filter(io.aitta.raft.Effect.Declined.class::isInstance)
+                .map(io.aitta.raft.Effect.Declined.class::cast)
                 .findFirst();
         declined.ifPresent(ready.effects()::remove);
         return handleReady(ready, state, false, () -> perform.response()
@@ -749,8 +617,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     // ---- checkpoints --------------------------------------------------------------------------------------------
 
     /** Applies the retention by size and by age, to the history and to the Raft log. */
-    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> checkpoint(
-            Input.StoreFlushed flushed, BinlogState state) {
+    private Effect<BinlogEvent, BinlogState> checkpoint(Input.StoreFlushed flushed, BinlogState state) {
         var trimmed = state.history()
                 .trim(
                         LogIndex.min(flushed.index(), new LogIndex(local.appliedIndex())),

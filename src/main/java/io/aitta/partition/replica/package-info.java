@@ -1,7 +1,8 @@
 /**
  * The replicas of this node: the actors that connect the Raft core with the journal, the store and the network.
- * Start at {@link io.aitta.partition.replica.Replica}, which batches and forwards requests, then read
- * {@code ReplicaLog}, which persists and applies them. {@link io.aitta.partition.replica.ReplicaHost} starts and
+ * Start at {@link io.aitta.partition.replica.Replica}, whose {@code WaitingRequests} batches and forwards requests. Then read
+ * {@code ReplicaLog}, which persists them, and {@code RaftEffects}, which applies them.
+ * {@link io.aitta.partition.replica.ReplicaHost} starts and
  * removes replicas.
  *
  * <p>Two actors make a replica. {@code ReplicaLog} is event-sourced, and handles nothing while it persists.

@@ -1,0 +1,144 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.PartitionId;
+import io.aitta.common.round.Round;
+import io.aitta.raft.Command;
+import io.aitta.raft.Effect;
+import io.aitta.raft.Entry;
+import io.aitta.raft.RaftNode;
+import io.aitta.storage.journal.BinlogState;
+import java.util.function.BiConsumer;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+
+/**
+ * Carries out the effects of {@link RaftNode}'s steps: applies committed entries to the store, completes the writes that wait
+ * for them, and fetches and installs snapshots. {@link ReplicaLog} decides when. Used only by the log's actor.
+ */
+final class RaftEffects {
+    private final ActorContext<ReplicaLog.Command> context;
+    private final PartitionId id;
+    private final ReplicaContext replicaContext;
+    private final LocalReplica local;
+    private final InFlightWrites inFlight;
+    private final Proposer proposer;
+    private final IncomingSnapshot snapshot;
+    private final BiConsumer<Effect.ReadLog, BinlogState> logReader;
+
+    /** The bytes of the batch that {@link RaftNode} is asked to append to the log; 0 if there is none. */
+    private int proposedBytes;
+
+    /** @param logReader starts to read entries from the journal */
+    RaftEffects(
+            ActorContext<ReplicaLog.Command> context,
+            ReplicaContext replicaContext,
+            LocalReplica local,
+            InFlightWrites inFlight,
+            Proposer proposer,
+            IncomingSnapshot snapshot,
+            BiConsumer<Effect.ReadLog, BinlogState> logReader) {
+        this.context = context;
+        this.id = local.id();
+        this.replicaContext = replicaContext;
+        this.local = local;
+        this.inFlight = inFlight;
+        this.proposer = proposer;
+        this.snapshot = snapshot;
+        this.logReader = logReader;
+    }
+
+    /** The next entry that is accepted is a batch of writes, of this size. */
+    void expectBatch(int bytes) {
+        proposedBytes = bytes;
+    }
+
+    void perform(Effect effect, BinlogState state) {
+        if (effect instanceof Effect.Apply apply) {
+            apply(apply, state);
+        } else if (effect instanceof Effect.Accepted accepted) {
+            int writes = inFlight.accepted(accepted.index(), accepted.term());
+            if (proposedBytes > 0) {
+                replicaContext.replicas().writesOrdered.add(writes);
+                replicaContext.metrics().ordered(writes, proposedBytes);
+                proposedBytes = 0;
+                local.actor().tell(new Replica.Appended(inFlight.rest()));
+            }
+        } else if (effect instanceof Effect.Declined declined) {
+            context.getLog().debug("Replica {} declined: {}", id, declined.message());
+        } else if (effect instanceof Effect.ReadLog read) {
+            logReader.accept(read, state);
+        } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
+            local.awaitsSnapshot = true;
+            local.notifyProgress();
+            snapshot.fetch(fetchFrom.from());
+        } else if (effect instanceof Effect.InstallSnapshot) {
+            local.changes().suspend();
+            var index = local.stalls.watch(snapshot::install);
+            inFlight.skippedTo(index);
+            local.awaitsSnapshot = false;
+            local.notifyProgress();
+            replicaContext.replicas().onSlotsChanged.run();
+            replicaContext.metrics().snapshotInstalled();
+            context.getLog().info("Replica {} installed a snapshot up to {}", id, index);
+        } else if (effect instanceof Effect.DiscardSnapshot) {
+            snapshot.discard();
+        } else if (effect instanceof Effect.VoteLost lost) {
+            replicaContext.replicas().isDiskRestored = true;
+            context.getLog()
+                    .error(
+                            "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
+                                    + " acknowledged entries up to {}. It does not vote until it has installed a snapshot.",
+                            id,
+                            lost.lastIndex(),
+                            lost.acknowledged());
+        }
+    }
+
+    private void apply(Effect.Apply apply, BinlogState state) {
+        // A secondary's acknowledgement need not wait for its store.
+        Round.beforeSlowStep();
+        var owned = local.slots();
+        for (var index = apply.from(); !index.isAfter(apply.to()); index = index.next()) {
+            var entry = state.durable().log().entry(index);
+            local.applying = index.value();
+            inFlight.applying(index);
+            local.changes().add(entry, replicaContext.replication().residentBytes());
+            long beginNanos = System.nanoTime();
+            local.stalls.watch(() -> {
+                applyToStore(entry, state);
+                return null;
+            });
+            local.load().worked(System.nanoTime() - beginNanos);
+            inFlight.applied(index, entry.term());
+        }
+        if (!owned.equals(local.slots())) {
+            context.getLog()
+                    .info(
+                            "Replica {} has split, and keeps the slots up to {}",
+                            id,
+                            local.slots().last());
+            replicaContext.replicas().onSlotsChanged.run();
+        }
+        // An offer that was sent before the last snapshot was installed may have started another fetch.
+        snapshot.cancel();
+        local.awaitsSnapshot = false;
+        local.notifyProgress();
+    }
+
+    /**
+     * Applies an entry. Every term starts with an entry without data, so the store's apply state always has the
+     * membership.
+     */
+    private void applyToStore(Entry entry, BinlogState state) {
+        long index = entry.index().value();
+        long term = entry.term().value();
+
+        if (entry.command() instanceof Command.Data data) {
+            local.store().apply(index, term, data.batch());
+            proposer.applied(entry.term());
+            replicaContext.replicas().bytesApplied.add(data.batch().length);
+        } else {
+            local.store().skip(index, term, state.durable().log().membershipAt(entry.index()));
+        }
+        local.applied(entry);
+    }
+}

@@ -1,0 +1,374 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.Operations;
+import io.aitta.kv.WorkMemory;
+import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.replica.Replica.Appended;
+import io.aitta.partition.replica.Replica.Read;
+import io.aitta.partition.replica.Replica.Request;
+import io.aitta.partition.replica.Replica.Returned;
+import io.aitta.partition.replica.Replica.Signal;
+import io.aitta.partition.replica.Replica.Write;
+import io.aitta.partition.replica.ReplicaState.Forwarding;
+import io.aitta.partition.replica.ReplicaState.Running;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.raft.Effect;
+import io.aitta.raft.Input;
+import io.aitta.raft.Status;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+
+/**
+ * The requests that wait at a {@link Replica}: for the binlog, a lease, or a primary. It collects the writes that arrive while
+ * the binlog is busy into one batch, serves reads that the calling thread could not serve, and forwards both to another primary.
+ *
+ * <p>All queues are bounded, and every queued request has a deadline. Requests that were not handed to the binlog are
+ * rejected, never lost. Used only by the replica's actor.
+ */
+final class WaitingRequests {
+    private static final Duration TICK = Duration.ofMillis(20);
+    /** After this many hops, requests pause before they are forwarded, because the nodes disagree about the primary. */
+    private static final int HOPS_WITHOUT_PAUSE = 3;
+
+    private final PartitionId id;
+    private final ReplicaContext replicaContext;
+    private final LocalReplica local;
+    private final TimerScheduler<Replica.Command> timers;
+    private final Supplier<ReplicaState> lifecycle;
+    private final WriteQueue writes;
+    private final ReadQueue reads;
+    /** The batch that is being written to the binlog; null if there is none. */
+    private List<Write> proposing;
+    /** The number of batches that were sent to this log. */
+    private long proposed;
+
+    /**
+     * When the pacer lets the next batch go, if one is waiting. Never postponed, or busy partitions could starve this
+     * one.
+     */
+    private OptionalLong pacedUntilNanos = OptionalLong.empty();
+
+    /** Whether the log was asked to renew the lease. */
+    private boolean leaseWanted;
+
+    WaitingRequests(
+            PartitionId id,
+            ReplicaContext replicaContext,
+            LocalReplica local,
+            TimerScheduler<Replica.Command> timers,
+            Supplier<ReplicaState> lifecycle) {
+        this.id = id;
+        this.replicaContext = replicaContext;
+        this.local = local;
+        this.timers = timers;
+        this.lifecycle = lifecycle;
+        this.writes = new WriteQueue(replicaContext.limits());
+        this.reads = new ReadQueue(local, replicaContext);
+    }
+
+    // ---- writes -------------------------------------------------------------------------------------------------
+
+    void onWrite(Write write) {
+        if (write.isLate(local.nowNanos())) {
+            rejectLate(write);
+            return;
+        }
+        if (!writes.offer(write, this::queueShareBytes)) {
+            write.reject(
+                    ErrorReason.OVERLOADED,
+                    writes.isEmpty()
+                            ? WorkMemory.Exhausted.MESSAGE
+                            : "partition " + id + " has " + writes.count() + " writes of " + writes.bytes()
+                                    + " bytes waiting");
+        }
+        handleWaiting();
+    }
+
+    /** This replica's queue limit, which keeps all replicas of the node within a twelfth of the heap. */
+    private long queueShareBytes() {
+        long others = replicaContext.replicas().all().stream()
+                .filter(replica -> replica != local)
+                .mapToLong(replica -> replica.queuedWriteBytes)
+                .sum();
+        return Runtime.getRuntime().maxMemory() / 12 - others - proposingBytes();
+    }
+
+    private long proposingBytes() {
+        long bytes = 0;
+        for (var write : proposing == null ? List.<Write>of() : proposing) {
+            bytes += write.bytes();
+        }
+        return bytes;
+    }
+
+    /**
+     * Rejects batches that only add data if a disk is nearly full, so that they take no log entry. Writes to {@code _meta} pass, because changes of tables
+     * and moves can free space.
+     */
+    private void rejectGrowthIfDiskIsFull(Status status) {
+        if (!id.equals(PartitionId.META)) {
+            replicaContext
+                    .replicas()
+                    .disks()
+                    .growthRejection(status.membership())
+                    .ifPresent(
+                            why -> writes.takeOut(Operations::adds, write -> write.reject(ErrorReason.DISK_FULL, why)));
+        }
+    }
+
+    private void propose() {
+        long now = local.nowNanos();
+        var throttle = local.throttle;
+        // Topology changes are not paced: they are small, and may reduce the load on the store.
+        if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
+            pacedUntilNanos =
+                    OptionalLong.of(now + replicaContext.replicas().pacer().delayNanos(now));
+        }
+        long pauseNanos = Math.max(pacedUntilNanos.orElse(now) - now, throttle.nextBatchAtNanos(now) - now);
+        if (pauseNanos > 0) {
+            if (!timers.isTimerActive(Signal.NEXT_BATCH)) {
+                timers.startSingleTimer(Signal.NEXT_BATCH, Duration.ofNanos(pauseNanos));
+            }
+            return;
+        }
+        pacedUntilNanos = OptionalLong.empty();
+        int mostOperations =
+                throttle.mostOperations(writes.count(), replicaContext.limits().batchOperations());
+        var batch = writes.takeBatch(mostOperations, now, WaitingRequests::rejectLate);
+        if (batch.isEmpty()) {
+            return;
+        }
+
+        throttle.batchWent(now);
+        proposing = batch;
+        proposed++;
+        local.log.tell(new ReplicaLog.Propose(batch, mostOperations));
+    }
+
+    /**
+     * Whether the next batch may be proposed. While a batch is not committed, later writes are collected, unless they
+     * fill a batch. The cost of a batch hardly depends on its size, so under load fewer and larger batches have a
+     * higher throughput.
+     */
+    private boolean mayProposeNext(Status status) {
+        long uncommitted = status.lastIndex().value() - status.commitIndex().value();
+        return uncommitted == 0
+                ? !writes.isEmpty()
+                : writes.fillBatch()
+                        && local.batchesMayOverlap
+                        && uncommitted < replicaContext.replication().maxUncommitted();
+    }
+
+    void onAppended(Appended appended) {
+        proposing = null;
+        writes.putBack(appended.rest());
+        handleWaiting();
+    }
+
+    void onReturned(Returned returned) {
+        proposing = null;
+        if (returned.reason() == Effect.Reason.NO_QUORUM) {
+            returned.writes().forEach(write -> write.reject(ErrorReason.NO_QUORUM, returned.message()));
+        } else {
+            writes.putBack(returned.writes());
+        }
+        handleWaiting();
+    }
+
+    /** Whether a batch is with the log. */
+    boolean isProposing() {
+        return proposing != null;
+    }
+
+    /** A new log counts its batches from zero. */
+    void onLogStarted() {
+        proposed = 0;
+    }
+
+    /** Requeues the proposed writes that the log did not process. The others have completed or are in flight. */
+    void takeBackProposal(InFlightWrites inFlight) {
+        if (proposing != null) {
+            writes.putBack(inFlight.begun() < proposed ? proposing : inFlight.rest());
+        }
+        proposing = null;
+    }
+
+    // ---- reads --------------------------------------------------------------------------------------------------
+
+    void onRead(Read read) {
+        reads.take(read);
+        if (!reads.isEmpty()) {
+            // Set before the reads are tried, so that the log reports progress from then on.
+            local.requestsWait = true;
+            handleWaiting();
+        }
+    }
+
+    /** See {@link ReadQueue#letSessionsWaitForPrimary}. */
+    void letSessionsWaitForPrimary() {
+        reads.letSessionsWaitForPrimary();
+    }
+
+    /**
+     * Asks the log to renew the lease, at most once per tick, however many reads wait and however often the log reports
+     * progress.
+     */
+    private void renewLease() {
+        if (!leaseWanted) {
+            leaseWanted = true;
+            local.decide(new Input.ConfirmLease());
+        }
+    }
+
+    // ---- proposing, serving or rejecting what waits -------------------------------------------------------------
+
+    /** Handles the waiting writes and reads that can be handled now. */
+    void handleWaiting() {
+        handleWaiting(false);
+    }
+
+    /** @param ticked whether some time has passed since the last call with true */
+    private void handleWaiting(boolean ticked) {
+        var state = lifecycle.get();
+        if (state instanceof Forwarding forwarding) {
+            forwarding.successor().ifPresent(node -> forward(node, true));
+            return;
+        }
+        reads.serveSessions();
+        var status = local.status().orElse(null);
+        var stall = local.stalls.stall();
+        if (stall.isPresent()) {
+            rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
+        } else if (status == null) {
+            // The topology may still name this node as primary. For _meta, correcting that takes a write, so writes
+            // must still be forwarded.
+            (state instanceof Running ? primaryByTopology() : successor()).ifPresent(node -> forward(node, ticked));
+        } else if (!(writes.isEmpty() && reads.isEmpty())) {
+            handleWaiting(status, ticked);
+        }
+        local.queuedWrites = writes.count();
+        local.queuedWriteBytes = writes.bytes() + proposingBytes();
+        local.requestsWait = !reads.isEmpty() || !writes.isEmpty() && proposing == null;
+        if (!(reads.isEmpty() && writes.isEmpty()) && !timers.isTimerActive(Signal.TICK)) {
+            timers.startSingleTimer(Signal.TICK, reads.sessionsWait() ? ReadQueue.SESSION_TIMEOUT : TICK);
+        }
+    }
+
+    private void handleWaiting(Status status, boolean ticked) {
+        boolean isPrimary = status.role() == Status.Role.PRIMARY;
+        if (!status.quorumReachable() && !status.membership().voters().isEmpty()) {
+            rejectForLackOfMajority(status);
+        } else if (isPrimary && !status.transferring()) {
+            if (!reads.serveAll()) {
+                renewLease();
+            }
+            if (proposing == null && mayProposeNext(status)) {
+                if (replicaContext.replicas().clock().isSure()) {
+                    rejectGrowthIfDiskIsFull(status);
+                    propose();
+                } else {
+                    // The responses to the lease request also carry the clocks of the other nodes.
+                    renewLease();
+                }
+            }
+        } else if (!isPrimary) {
+            // Do not forward to a primary whose node votes but cannot take requests. It is about to transfer its role.
+            primaryElsewhere(status)
+                    .filter(replicaContext::reaches)
+                    .or(() -> primaryByTopology(status))
+                    .ifPresent(primary -> forward(primary, ticked));
+        }
+    }
+
+    void onTick() {
+        leaseWanted = false;
+        long now = local.nowNanos();
+        var message = "partition " + id + " had no primary in time";
+        boolean isPrimary = local.isPrimary();
+        writes.expire(now, write -> {
+            if (isPrimary) {
+                rejectLate(write);
+            } else {
+                write.reject(ErrorReason.NO_PRIMARY, message);
+            }
+        });
+        reads.expire(now, message);
+        handleWaiting(true);
+    }
+
+    private void rejectForLackOfMajority(Status status) {
+        var voters = status.membership().voters();
+        var stalled =
+                voters.stream().filter(replicaContext.health()::hasHungDisk).toList();
+        var missing = voters.stream()
+                .filter(node -> !node.equals(replicaContext.self())
+                        && !replicaContext.health().isConnected(node))
+                .toList();
+        var rejection = Rejection.unreachable(
+                stalled,
+                replicaContext.self() + " reaches no majority of the voters " + voters + " of partition " + id + ": "
+                        + missing + " cannot be reached");
+        rejectAll(rejection.reason(), rejection.message());
+    }
+
+    private static void rejectLate(Write write) {
+        write.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the write was begun");
+    }
+
+    void rejectAll(ErrorReason reason, String message) {
+        writes.drain(write -> write.reject(reason, message));
+        reads.rejectAll(reason, message);
+    }
+
+    // ---- forwarding ---------------------------------------------------------------------------------------------
+
+    /** Sends all requests waiting for a primary to that node. */
+    private void forward(NodeId primary, boolean ticked) {
+        if (!ticked && (writes.hopsOfFirst() >= HOPS_WITHOUT_PAUSE || reads.hopsOfFirst() >= HOPS_WITHOUT_PAUSE)) {
+            return;
+        }
+        var entity = replicaContext.refs().of(id, primary);
+        writes.drain(write -> forward(write, entity));
+        reads.drainForPrimary(read -> forward(read, entity));
+    }
+
+    private void forward(Request request, ReplicaRefs.Ref to) {
+        if (request.hops() >= Replica.MAX_HOPS) {
+            request.reject(
+                    ErrorReason.NO_PRIMARY,
+                    "forwarded " + Replica.MAX_HOPS + " times without finding the primary of " + id);
+        } else {
+            request.forward(to);
+        }
+    }
+
+    /**
+     * The primary according to the topology, if this replica is not in its group yet. It then gets no messages from the
+     * primary.
+     */
+    private Optional<NodeId> primaryByTopology(Status status) {
+        return status.membership().contains(replicaContext.self()) ? Optional.empty() : primaryByTopology();
+    }
+
+    private Optional<NodeId> primaryByTopology() {
+        return replicaContext.placements().primaryOf(id).filter(replicaContext::reaches);
+    }
+
+    Optional<NodeId> primaryElsewhere(Status status) {
+        return status.primary().filter(node -> !node.equals(replicaContext.self()));
+    }
+
+    /** The node that gets the requests: the primary, or another node that may know it. */
+    Optional<NodeId> successor() {
+        return local.status().flatMap(this::primaryElsewhere).or(() -> replicaContext
+                .placements()
+                .nodesFor(id, replicaContext::reaches)
+                .findFirst());
+    }
+}

@@ -98,14 +98,14 @@ public final class AittaNode implements AutoCloseable {
 
     private void runUntilStopped(DataDirectory directory) {
         while (true) {
-            Node.End end;
+            Lifecycle.End end;
             try (var running = node) {
                 end = running.awaitEnd();
             }
-            if (end instanceof Node.End.Rejected rejected) {
+            if (end instanceof Lifecycle.End.Rejected rejected) {
                 throw new IllegalStateException(rejected.message());
             }
-            if (isStopRequested || !(end instanceof Node.End.Restart restart)) {
+            if (isStopRequested || !(end instanceof Lifecycle.End.Restart restart)) {
                 return;
             }
             log.warn("This node starts again, because {}", restart.why());

@@ -39,6 +39,7 @@ import io.aitta.health.HealthMonitor;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
 import io.aitta.metrics.Tracing;
+import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.ClusterFile;
 import io.aitta.orchestrator.ClusterJoiner;
 import io.aitta.orchestrator.Downing;
@@ -83,7 +84,6 @@ import io.aitta.topology.NodeInfo;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -94,9 +94,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
-import org.apache.pekko.Done;
-import org.apache.pekko.actor.CoordinatedShutdown;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
@@ -109,20 +106,8 @@ import org.apache.pekko.cluster.typed.Down;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Creates and wires the components of a node, and closes them in the right order. Each restart uses a new instance. */
+/** Creates and wires the components of a node; {@link Lifecycle} closes them. Each restart uses a new instance. */
 final class Node implements AutoCloseable {
-    /** Why the node has stopped. */
-    sealed interface End {
-        /** {@link Node#stop()} was called. */
-        record Stopped() implements End {}
-
-        /** The node must restart, and can then continue. */
-        record Restart(String why) implements End {}
-
-        /** The cluster does not accept this node. */
-        record Rejected(String message) implements End {}
-    }
-
     /** The ports of a node; 0 stands for any free port, and for the Redis port of a node that has none. */
     record Ports(int grpc, int cluster, int replication, int http, int redis) {
         static final Ports FREE = new Ports(0, 0, 0, 0, 0);
@@ -176,27 +161,17 @@ final class Node implements AutoCloseable {
     private record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {}
 
     private static final Logger log = LoggerFactory.getLogger(Node.class);
-    private static final End REMOVED = new End.Restart("the other nodes have removed it from the cluster");
     private static final String SOURCE_HOST = "pekko.remote.artery.advanced.tcp.outbound-client-hostname";
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
-    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
 
     private final Settings settings;
     private final NodeId self;
     private final DataDirectory directory;
     private final HealthChecks health = new HealthChecks();
-    private final CompletableFuture<End> end = new CompletableFuture<>();
-    /** Resources to close, in reverse order, after the actor system has terminated. */
-    private final List<AutoCloseable> opened = new ArrayList<>();
+    private final Lifecycle lifecycle = new Lifecycle();
 
     private ActorSystem<Void> system;
-    private volatile boolean stopping;
     private volatile String joinProblem = "it is starting";
-    /**
-     * The result of {@link #awaitEnd}, unless an actor that the node needs has failed. If the actor system terminates
-     * without {@link #leave}, the other nodes have removed this one.
-     */
-    private volatile End ending = REMOVED;
 
     private final LocalReplicas replicas = new LocalReplicas();
     /** Completed late in the startup. Replicas and the admin API are started before, and chain their calls to it. */
@@ -290,7 +265,7 @@ final class Node implements AutoCloseable {
                 self,
                 peers.port(),
                 security.nodeTls());
-        system.getWhenTerminated().thenRun(() -> end.complete(exitReason()));
+        lifecycle.started(system);
 
         view = TopologyView.start(system, clusterFile);
         int clusterPort =
@@ -493,7 +468,7 @@ final class Node implements AutoCloseable {
         health.startedUnless(probes::startupProblem);
         health.readyUnless(probes::readinessProblem);
         health.aliveUnless(probes::livenessProblem);
-        var startupLog = new StartupLog(() -> stopping ? Optional.empty() : probes.readinessProblem());
+        var startupLog = new StartupLog(() -> lifecycle.isStopping() ? Optional.empty() : probes.readinessProblem());
         system.scheduler()
                 .scheduleWithFixedDelay(StartupLog.TICK, StartupLog.TICK, startupLog::tick, system.executionContext());
     }
@@ -522,7 +497,7 @@ final class Node implements AutoCloseable {
 
             @Override
             public void rejected(String message) {
-                leave(new End.Rejected(message));
+                lifecycle.leave(new End.Rejected(message));
             }
         };
         spawn(
@@ -565,7 +540,7 @@ final class Node implements AutoCloseable {
                             placements.clusterChanged(known);
                             host.tell(ReplicaHost.Review.INSTANCE);
                         },
-                        (reason, message) -> leave(new End.Rejected(message)))));
+                        (reason, message) -> lifecycle.leave(new End.Rejected(message)))));
     }
 
     private void handleFaults(HealthSettings limits) {
@@ -590,7 +565,7 @@ final class Node implements AutoCloseable {
                         FaultHandler.TICK,
                         FaultHandler.TICK,
                         () -> {
-                            if (!stopping) {
+                            if (!lifecycle.isStopping()) {
                                 handler.tick();
                             }
                         },
@@ -663,8 +638,7 @@ final class Node implements AutoCloseable {
     }
 
     private <T extends AutoCloseable> T opened(T resource) {
-        opened.add(resource);
-        return resource;
+        return lifecycle.opened(resource);
     }
 
     /**
@@ -697,7 +671,7 @@ final class Node implements AutoCloseable {
 
     private NodeProbes.State state(Cluster cluster, Journal journal, DiskMonitor disk) {
         return new NodeProbes.State(
-                stopping,
+                lifecycle.isStopping(),
                 cluster.selfMember().status() == MemberStatus.up() ? Optional.empty() : Optional.of(joinProblem),
                 view.current().epoch().value() > 0,
                 placements.isRegistered(self),
@@ -737,71 +711,32 @@ final class Node implements AutoCloseable {
 
     // ---- shutdown -----------------------------------------------------------------------------------------------
 
-    /**
-     * Registers the steps of a shutdown: transfer the primaries, close the ports, leave the cluster. In this order no
-     * request needs to fail.
-     */
     private void onShutdown(Servers servers) {
-        CoordinatedShutdown.get(system)
-                .addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "transfer primaries", () -> {
-                    stopping = true;
-                    return PrimaryTransfer.allOf(self, replicas, monitor, system);
-                });
-        closeOnShutdown("gRPC", servers.grpc()::close);
-        servers.redis().ifPresent(server -> closeOnShutdown("Redis", server::close));
-        closeOnShutdown("HTTP", servers.http()::close);
-    }
-
-    private void closeOnShutdown(String server, Function<Duration, CompletionStage<Done>> close) {
-        CoordinatedShutdown.get(system)
-                .addTask(
-                        CoordinatedShutdown.PhaseServiceUnbind(),
-                        "close the " + server + " server",
-                        () -> close.apply(CLOSE_TIMEOUT));
+        lifecycle.transferOnShutdown(() -> PrimaryTransfer.allOf(self, replicas, monitor, system));
+        lifecycle.closeOnShutdown("gRPC", servers.grpc()::close);
+        servers.redis().ifPresent(server -> lifecycle.closeOnShutdown("Redis", server::close));
+        lifecycle.closeOnShutdown("HTTP", servers.http()::close);
     }
 
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
     void stop() {
-        leave(new End.Stopped());
+        lifecycle.leave(new End.Stopped());
     }
 
     /** Initiates a shutdown after which {@link AittaNode} restarts the node. */
     void restart(String why) {
-        leave(new End.Restart(why));
-    }
-
-    private void leave(End how) {
-        stopping = true;
-        ending = how;
-        CoordinatedShutdown.get(system).runAll(CoordinatedShutdown.unknownReason());
-    }
-
-    private End exitReason() {
-        var reason = CoordinatedShutdown.get(system).getShutdownReason();
-        return ending == REMOVED && reason.orElse(null) instanceof CriticalActors.Failed failed
-                ? new End.Restart("its actor " + failed.actor() + " has failed; the log shows the error")
-                : ending;
+        lifecycle.leave(new End.Restart(why));
     }
 
     /** Waits until the actor system has terminated. */
     End awaitEnd() {
-        return end.join();
+        return lifecycle.awaitEnd();
     }
 
     /** Stops the actor system and closes all resources. */
     @Override
     public void close() {
-        if (system != null) {
-            NodeSystem.stop(system);
-        }
-        for (int i = opened.size() - 1; i >= 0; i--) {
-            try {
-                opened.get(i).close();
-            } catch (Exception failure) {
-                log.error("Closing {} failed", opened.get(i), failure);
-            }
-        }
-        opened.clear();
+        lifecycle.close();
     }
 
     private static <T> T await(CompletionStage<T> stage) {

@@ -1,0 +1,125 @@
+package io.aitta.node;
+
+import io.aitta.partition.replica.CriticalActors;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.apache.pekko.Done;
+import org.apache.pekko.actor.CoordinatedShutdown;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * How a {@link Node} stops, and why. A shutdown transfers the primaries, closes the ports and leaves the cluster; in this order no
+ * request needs to fail. {@link #close} then releases the resources.
+ *
+ * <p>Any thread may call {@link #leave}, {@link #isStopping} and {@link #awaitEnd}. The rest is for the thread that starts the node.
+ */
+final class Lifecycle implements AutoCloseable {
+    /** Why the node has stopped. */
+    sealed interface End {
+        /** {@link Node#stop()} was called. */
+        record Stopped() implements End {}
+
+        /** The node must restart, and can then continue. */
+        record Restart(String why) implements End {}
+
+        /** The cluster does not accept this node. */
+        record Rejected(String message) implements End {}
+    }
+
+    /** A node never returns to an earlier one of these. */
+    private sealed interface State {
+        record Running() implements State {}
+
+        /** Pekko has begun the shutdown: the other nodes have removed this one, or an actor that it needs has failed. */
+        record ShutDownByPekko() implements State {}
+
+        record Leaving(End how) implements State {}
+    }
+
+    private static final Logger log = LoggerFactory.getLogger(Lifecycle.class);
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
+
+    private final AtomicReference<State> state = new AtomicReference<>(new State.Running());
+    private final CompletableFuture<End> end = new CompletableFuture<>();
+    /** Resources to close, in reverse order, after the actor system has terminated. */
+    private final List<AutoCloseable> opened = new ArrayList<>();
+
+    /** Null until {@link #started}. */
+    private ActorSystem<Void> system;
+
+    /** The node ends when this system has terminated. */
+    void started(ActorSystem<Void> system) {
+        this.system = system;
+        system.getWhenTerminated().thenRun(() -> end.complete(exitReason()));
+    }
+
+    <T extends AutoCloseable> T opened(T resource) {
+        opened.add(resource);
+        return resource;
+    }
+
+    void transferOnShutdown(Supplier<CompletionStage<Done>> transfer) {
+        CoordinatedShutdown.get(system)
+                .addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "transfer primaries", () -> {
+                    state.updateAndGet(now -> now instanceof State.Running ? new State.ShutDownByPekko() : now);
+                    return transfer.get();
+                });
+    }
+
+    void closeOnShutdown(String server, Function<Duration, CompletionStage<Done>> close) {
+        CoordinatedShutdown.get(system)
+                .addTask(
+                        CoordinatedShutdown.PhaseServiceUnbind(),
+                        "close the " + server + " server",
+                        () -> close.apply(CLOSE_TIMEOUT));
+    }
+
+    boolean isStopping() {
+        return !(state.get() instanceof State.Running);
+    }
+
+    /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
+    void leave(End how) {
+        state.set(new State.Leaving(how));
+        CoordinatedShutdown.get(system).runAll(CoordinatedShutdown.unknownReason());
+    }
+
+    private End exitReason() {
+        if (state.get() instanceof State.Leaving leaving) {
+            return leaving.how();
+        }
+        var reason = CoordinatedShutdown.get(system).getShutdownReason();
+        return reason.orElse(null) instanceof CriticalActors.Failed failed
+                ? new End.Restart("its actor " + failed.actor() + " has failed; the log shows the error")
+                : new End.Restart("the other nodes have removed it from the cluster");
+    }
+
+    /** Waits until the actor system has terminated. */
+    End awaitEnd() {
+        return end.join();
+    }
+
+    /** Stops the actor system and closes all resources. */
+    @Override
+    public void close() {
+        if (system != null) {
+            NodeSystem.stop(system);
+        }
+        for (int i = opened.size() - 1; i >= 0; i--) {
+            try {
+                opened.get(i).close();
+            } catch (Exception failure) {
+                log.error("Closing {} failed", opened.get(i), failure);
+            }
+        }
+        opened.clear();
+    }
+}

@@ -1,5 +1,6 @@
 package io.aitta.integrations.compare;
 
+import java.io.Closeable;
 import com.google.common.util.concurrent.Futures;
 import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
@@ -28,7 +29,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /** Drives one member of etcd through its generated gRPC stubs. Reads are linearizable, and a batch is a transaction. */
-final class EtcdStore implements PlainStore {
+final class EtcdStore implements PlainStore, Closeable {
     private final ManagedChannel channel;
     private final KVGrpc.KVFutureStub kv;
 

@@ -5,14 +5,13 @@ import io.aitta.cli.tools.bench.BenchStore;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
-import java.io.Closeable;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /** A store that only gets and sets, which is all that a {@link Scenario} does. It takes a batch as one request. */
-interface PlainStore extends BenchStore, Closeable {
+interface PlainStore extends BenchStore {
     /** Stands for every version, because no scenario reads one. */
     long VERSION = 1;
 

@@ -1,5 +1,8 @@
 package io.aitta.integrations.compare;
 
+import io.aitta.cli.tools.bench.BenchStore;
+import java.util.concurrent.ThreadLocalRandom;
+import java.io.Closeable;
 import com.google.protobuf.ByteString;
 import io.aitta.cli.node.NodePlan;
 import io.aitta.client.ReadOutcome;
@@ -32,7 +35,13 @@ import java.util.function.Consumer;
  * flight. Redis needs about a microsecond for a pipelined GET, so a client must do very little, or it is the client that
  * is measured. There are as many connections as concurrent requests. Thread-safe.
  */
-final class RedisStore implements PlainStore {
+final class RedisStore implements PlainStore, Closeable {
+    /** Words of a command for {@link #sending}: the key and the value of the operation, and a random number. */
+    static final String KEY = "<key>";
+
+    static final String VALUE = "<value>";
+    static final String NUMBER = "<number>";
+
     /** Holds a whole pipeline, or all of its replies. */
     private static final int BUFFER_BYTES = 32 << 10;
 
@@ -46,7 +55,7 @@ final class RedisStore implements PlainStore {
     private final Selector selector = Selector.open();
     private final Deque<Connection> idle = new ConcurrentLinkedDeque<>();
 
-    /** @param afterWrites the words of a command that is sent along with each SET or pipeline of them; may be empty */
+    /** @param afterWrites the words of a command that is sent along with each write or pipeline of them; may be empty */
     RedisStore(int port, String database, List<String> afterWrites) throws IOException {
         this.address = new InetSocketAddress(NodePlan.HOST, port);
         this.database = database;
@@ -72,13 +81,52 @@ final class RedisStore implements PlainStore {
 
     @Override
     public CompletionStage<List<WriteOutcome>> multiSet(List<Map.Entry<ByteString, ByteString>> entries) {
-        Consumer<Connection> commands = connection -> {
-            entries.forEach(connection::set);
+        return write(connection -> entries.forEach(connection::set))
+                .thenApply(values -> PlainStore.written(entries.size()));
+    }
+
+    /** A view that sends this command for each single read or write; the store itself if there are no words. */
+    BenchStore sending(List<String> words) {
+        return words.isEmpty() ? this : new OtherCommand(words);
+    }
+
+    private final class OtherCommand implements PlainStore {
+        private final List<String> words;
+
+        OtherCommand(List<String> words) {
+            this.words = words;
+        }
+
+        /** Has the first string of the reply, so an empty array counts as a missing key. */
+        @Override
+        public CompletionStage<Optional<VersionedValue>> get(ByteString key) {
+            return send(connection -> connection.command(words, key, ByteString.EMPTY))
+                    .thenApply(values -> values.isEmpty() ? Optional.empty() : values.get(0));
+        }
+
+        @Override
+        public CompletionStage<?> set(ByteString key, ByteString value) {
+            return write(connection -> connection.command(words, key, value));
+        }
+
+        @Override
+        public CompletionStage<List<ReadOutcome>> multiGet(List<ByteString> keys) {
+            throw new UnsupportedOperationException("only GET and SET are pipelined");
+        }
+
+        @Override
+        public CompletionStage<List<WriteOutcome>> multiSet(List<Map.Entry<ByteString, ByteString>> entries) {
+            throw new UnsupportedOperationException("only GET and SET are pipelined");
+        }
+    }
+
+    private CompletionStage<?> write(Consumer<Connection> commands) {
+        return send(connection -> {
+            commands.accept(connection);
             if (!afterWrites.isEmpty()) {
                 connection.command(afterWrites);
             }
-        };
-        return send(commands).thenApply(values -> PlainStore.written(entries.size()));
+        });
     }
 
     @Override
@@ -153,8 +201,21 @@ final class RedisStore implements PlainStore {
         }
 
         void command(List<String> words) {
+            command(words, ByteString.EMPTY, ByteString.EMPTY);
+        }
+
+        void command(List<String> words, ByteString key, ByteString value) {
             header('*', words.size());
-            words.forEach(word -> argument(ByteString.copyFromUtf8(word)));
+            for (String word : words) {
+                argument(
+                        switch (word) {
+                            case KEY -> key;
+                            case VALUE -> value;
+                            case NUMBER ->
+                                ByteString.copyFromUtf8(Integer.toString(ThreadLocalRandom.current().nextInt()));
+                            default -> ByteString.copyFromUtf8(word);
+                        });
+            }
             pendingReplies++;
         }
 

@@ -1,5 +1,6 @@
 package io.aitta.integrations.compare;
 
+import java.util.Optional;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -38,6 +39,15 @@ class RedisStoreTest {
         assertThat(exchange(write, "+OK\r\n*2\r\n:1\r\n:1\r\n")).hasSize(1);
         assertThatThrownBy(() -> exchange(write, "+OK\r\n-ERR no AOF\r\n")).hasMessageContaining("ERR no AOF");
         assertThatThrownBy(() -> exchange(write, "+OK\r\n*2\r\n:1\r\n")).hasCauseInstanceOf(EOFException.class);
+    }
+
+    @Test
+    void anotherCommandWaitsForReplicasTooAndAnEmptyRangeIsAMiss() throws Exception {
+        assertThatThrownBy(() -> exchange(store -> store.sending(Scenario.ZADD.command).set(KEY, KEY), ":1\r\n-ERR no AOF\r\n"))
+                .hasMessageContaining("ERR no AOF");
+        Function<RedisStore, CompletionStage<Boolean>> finds = store -> store.sending(Scenario.LRANGE.command).get(KEY).thenApply(Optional::isPresent);
+        assertThat(exchange(finds, "*2\r\n$1\r\na\r\n$1\r\nb\r\n")).isTrue();
+        assertThat(exchange(finds, "*0\r\n")).isFalse();
     }
 
     /** Replies to SELECT and to the request, byte by byte, and then ends the stream. */

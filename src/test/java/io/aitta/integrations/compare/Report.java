@@ -1,59 +1,192 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.cli.text.Text;
+import io.aitta.integrations.compare.Measurement.Result;
+import io.aitta.integrations.compare.Scenario.Api;
 import java.math.BigDecimal;
 import java.math.MathContext;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
 
-/**
- * The results of a comparison.
- *
- * @param partitions the partition counts with which Aitta was measured
- * @param setup short lines about the machine and the settings, which the chart shows too
- */
-record Report(List<Integer> partitions, List<Section> sections, List<String> setup) {
-    /** @param system the name and version of the other system */
-    record Section(String system, String subtitle, List<Row> rows, String notes) {}
+/** The results of a comparison, as tables. A system without a measurement keeps its column, and is named as missing. */
+record Report(Map<Contender, Measurement> measurements) {
+    static final String BEGIN = "<!-- Start of what deploy/compare --update-docs writes. -->\n";
+    static final String END = "<!-- End of what deploy/compare --update-docs writes. -->\n";
 
-    /** @param aitta one result for each partition count */
-    record Row(String label, Result baseline, List<Result> aitta) {
-        double ratio(Result result) {
-            return result.perSecond() / baseline.perSecond();
-        }
+    private static final String NOTHING = "–";
 
-        String ratioText(Result result) {
-            return new BigDecimal(ratio(result), new MathContext(2)).toPlainString() + "×";
-        }
+    private static final Column ONE = new Column("Aitta", Contender.AITTA_1, 1);
+    private static final Column THREE = new Column("Aitta", Contender.AITTA_3, 1);
+    private static final Column SPLIT = new Column(
+            "Aitta, " + Contender.MANY_PARTITIONS + " partitions", Contender.AITTA_3, Contender.MANY_PARTITIONS);
+
+    static final List<Section> SECTIONS = List.of(
+            new Section(
+                    "Redis protocol",
+                    Scenario.of(Api.REDIS),
+                    List.of(
+                            ONE,
+                            new Column("Redis", Contender.REDIS_1, 1),
+                            new Column("Kvrocks", Contender.KVROCKS_1, 1)),
+                    List.of(
+                            THREE,
+                            SPLIT,
+                            new Column("Redis", Contender.REDIS_3, 1),
+                            new Column("Kvrocks", Contender.KVROCKS_3, 1))),
+            new Section(
+                    "gRPC",
+                    Scenario.of(Api.STREAMING, Api.UNARY),
+                    List.of(ONE, new Column("etcd", Contender.ETCD_1, 1)),
+                    List.of(THREE, SPLIT, new Column("etcd", Contender.ETCD_3, 1))));
+
+    record Column(String title, Contender contender, int partitions) {}
+
+    /** The first column of each list is the one that is compared with the other products. */
+    record Section(String title, List<Scenario> scenarios, List<Column> oneNode, List<Column> threeNodes) {}
+
+    Optional<Result> result(Column column, Scenario scenario) {
+        return Optional.ofNullable(measurements.get(column.contender))
+                .map(measurement -> measurement.results().get(column.partitions))
+                .map(results -> results.getOrDefault(scenario, results.get(scenario.substitute())));
     }
 
-    /** @param perSecond successful operations, above 0 */
-    record Result(double perSecond, long p50Micros, long p99Micros, long failed) {
-        String rate() {
-            String rate = format("%,.0f/s", new BigDecimal(perSecond, new MathContext(3)));
-            return failed == 0 ? rate : format("%s, %,d FAILED", rate, failed);
-        }
+    /** What a reader must know about the run, in short lines, which the chart shows too. */
+    List<String> notes() {
+        var notes = new ArrayList<String>();
+        measurements.values().stream()
+                .flatMap(measurement -> measurement.conditions().stream())
+                .distinct()
+                .forEach(notes::add);
+        addList(notes, "", measurements.values().stream().map(Measurement::name));
+        addList(
+                notes,
+                "Still getting faster when the time for the warm-up was over: ",
+                measurements.keySet().stream()
+                        .filter(contender -> !measurements.get(contender).level()));
+        addList(
+                notes,
+                "Failed or not run: ",
+                Stream.of(Contender.values()).filter(contender -> !measurements.containsKey(contender)));
+        return notes;
+    }
 
-        String text() {
-            return format("%s (%.1f, %.1f)", rate(), p50Micros / 1e3, p99Micros / 1e3);
+    private static void addList(List<String> notes, String prefix, Stream<?> items) {
+        List<String> distinct = items.map(Object::toString).distinct().toList();
+        if (!distinct.isEmpty()) {
+            notes.add(prefix + String.join(", ", distinct) + ".");
         }
     }
 
     String markdown() {
-        var text = new StringBuilder(String.join("\n", setup));
-        text.append("\nEach cell has operations per second, and in parentheses the p50 and p99 latency in ms.\n");
-        for (Section section : sections) {
-            text.append(format("\n## Compared with %s\n\n| load | %1$s |", section.system()));
-            partitions.forEach(count -> text.append(format(" Aitta, %s | ratio |", Text.count(count, "partition"))));
-            text.append("\n| --- | ---: |").append(" ---: | ---: |".repeat(partitions.size()));
-            for (Row row : section.rows()) {
-                text.append(format("\n| %s | %s |", row.label(), row.baseline().text()));
-                row.aitta()
-                        .forEach(result -> text.append(format(" %s | **%s** |", result.text(), row.ratioText(result))));
-            }
-            text.append("\n\n").append(section.notes());
+        var text = new StringBuilder(String.join("\n", notes()));
+        text.append("\nA cell has operations per second, and in parentheses the p50 and p99 latency in ms.\n");
+        text.append("A ratio above 1 means that Aitta, with one partition, is faster.\n");
+        for (Section section : SECTIONS) {
+            text.append(format("\n### %s, one node\n\n", section.title));
+            table(text, section.scenarios, section.oneNode);
+            text.append(format("\n### %s, three nodes\n\n", section.title));
+            table(text, section.scenarios, section.threeNodes);
         }
+        text.append("\n### JDK 25, one node\n\n");
+        jdkTable(text);
+        text.append("\n### Settings and warm-up\n\n");
+        warmUpTable(text);
         return text.toString();
+    }
+
+    /** Replaces what is between {@link #BEGIN} and {@link #END}. */
+    String insertedInto(String page) {
+        int begin = page.indexOf(BEGIN);
+        int end = page.indexOf(END);
+        if (begin < 0 || end < begin) {
+            throw new IllegalStateException("the page must have these two lines:\n" + BEGIN + END);
+        }
+        return page.substring(0, begin) + BEGIN + "\n" + markdown() + "\n" + page.substring(end);
+    }
+
+    private void table(StringBuilder text, List<Scenario> scenarios, List<Column> columns) {
+        Column aitta = columns.get(0);
+        var titles = new ArrayList<>(List.of("load"));
+        for (Column column : columns) {
+            titles.addAll(column.contender == aitta.contender ? List.of(column.title) : List.of(column.title, "ratio"));
+        }
+        header(text, titles);
+        for (Scenario scenario : scenarios) {
+            var cells = new ArrayList<>(List.of(scenario.label));
+            for (Column column : columns) {
+                cells.add(cell(column, scenario));
+                if (column.contender != aitta.contender) {
+                    cells.add(times(ratio(aitta, column, scenario)));
+                }
+            }
+            row(text, cells);
+        }
+    }
+
+    private void jdkTable(StringBuilder text) {
+        var newer = new Column("JDK 25", Contender.AITTA_1_JDK25, 1);
+        header(text, List.of("load", "Aitta as above", "on JDK 25", "JDK 25's ratio"));
+        var ratios = new ArrayList<Double>();
+        for (Scenario scenario : Scenario.values()) {
+            Optional<Double> ratio = ratio(newer, ONE, scenario);
+            ratio.ifPresent(ratios::add);
+            row(text, List.of(scenario.label, cell(ONE, scenario), cell(newer, scenario), times(ratio)));
+        }
+        if (!ratios.isEmpty()) {
+            row(text, List.of("geometric mean", "", "", format("**%.2f×**", WarmUp.geometricMean(ratios))));
+        }
+    }
+
+    private void warmUpTable(StringBuilder text) {
+        row(text, List.of("system", "settings", "warm-up", "rounds", "first round", "last round"));
+        row(text, List.of("---", "---", "---:", "---:", "---:", "---:"));
+        measurements.forEach((contender, measured) -> {
+            List<Double> rounds = measured.rounds();
+            row(
+                    text,
+                    List.of(
+                            contender.toString(),
+                            measured.settings(),
+                            format("%.0f s%s", measured.warmUpSeconds(), measured.level() ? "" : ", **not level**"),
+                            Integer.toString(rounds.size()),
+                            Measurement.rounded(rounds.get(0)),
+                            Measurement.rounded(rounds.get(rounds.size() - 1))));
+        });
+        text.append(format(
+                """
+
+                A warm-up writes all keys, and then runs all loads in rounds, until two rounds in a row gain at most %d %% on the best
+                one before them. A round's rate is the geometric mean of its loads, so do not compare it between products.
+                """,
+                WarmUp.TOLERANCE_PERCENT));
+    }
+
+    private String cell(Column column, Scenario scenario) {
+        return result(column, scenario).map(Result::text).orElse(NOTHING);
+    }
+
+    private Optional<Double> ratio(Column column, Column baseline, Scenario scenario) {
+        return result(column, scenario)
+                .flatMap(result -> result(baseline, scenario).map(base -> result.perSecond() / base.perSecond()));
+    }
+
+    private static String times(Optional<Double> ratio) {
+        return ratio.map(value -> "**" + new BigDecimal(value, new MathContext(2)).toPlainString() + "×**")
+                .orElse(NOTHING);
+    }
+
+    private static void header(StringBuilder text, List<String> titles) {
+        row(text, titles);
+        text.append("| --- ");
+        row(text, Collections.nCopies(titles.size() - 1, "---:"));
+    }
+
+    private static void row(StringBuilder text, List<String> cells) {
+        text.append("| ").append(String.join(" | ", cells)).append(" |\n");
     }
 
     static String format(String format, Object... arguments) {

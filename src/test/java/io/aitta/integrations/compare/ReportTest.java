@@ -1,56 +1,95 @@
 package io.aitta.integrations.compare;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.integrations.compare.Report.Result;
-import io.aitta.integrations.compare.Report.Row;
-import io.aitta.integrations.compare.Report.Section;
+import io.aitta.integrations.compare.Measurement.Result;
 import java.io.StringReader;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import javax.xml.xpath.XPathFactory;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.xml.sax.InputSource;
 
 class ReportTest {
-    private static final Row WRITES = new Row(
-            "writes",
-            new Result(10_000, 1_500, 20_000, 0),
-            List.of(new Result(40_012, 400, 3_000, 0), new Result(2_500, 6_000, 90_000, 7)));
-    private static final Report REPORT = new Report(
-            List.of(1, 16),
-            List.of(new Section("etcd 3.4", "gRPC", List.of(WRITES), "- A note.\n")),
-            List.of("2 cores <A & B>"));
+    private static final Report REPORT = new Report(new EnumMap<>(Map.of(
+            Contender.AITTA_1, measured("Aitta 0.1", true, Scenario.SET, 20_012),
+            Contender.AITTA_1_JDK25, measured("Aitta 0.1", false, Scenario.SET, 22_013),
+            Contender.REDIS_1, measured("Redis 8", true, Scenario.SET, 80_000),
+            Contender.KVROCKS_1, measured("Kvrocks 2", true, Scenario.SET, 10_000),
+            Contender.REDIS_3, measured("Redis 8", true, Scenario.SET, 40_000),
+            Contender.ETCD_1, measured("etcd 3", true, Scenario.WRITES, 5_000))));
+
+    private static Measurement measured(String name, boolean level, Scenario scenario, double perSecond) {
+        var results = Map.of(1, Map.of(scenario, new Result(perSecond, 400, 3_000)));
+        return new Measurement(
+                name, "synced", List.of("2 cores <A & B>"), 41.7, List.of(100.0, 900.0, 910.0), level, results);
+    }
 
     @Test
-    void theTableShowsGainsLossesAndFailures() {
+    void theTablesCompareEqualNumbersOfNodesAndShowLosses() {
         assertThat(REPORT.markdown())
-                .startsWith("2 cores")
-                .endsWith(
+                .contains(
                         """
-                | load | etcd 3.4 | Aitta, 1 partition | ratio | Aitta, 16 partitions | ratio |
-                | --- | ---: | ---: | ---: | ---: | ---: |
-                | writes | 10,000/s (1.5, 20.0) | 40,000/s (0.4, 3.0) | **4.0×** | 2,500/s, 7 FAILED (6.0, 90.0) | **0.25×** |
+                        ### Redis protocol, one node
 
-                - A note.
-                """);
+                        | load | Aitta | Redis | ratio | Kvrocks | ratio |
+                        | --- | ---: | ---: | ---: | ---: | ---: |
+                        | SET, 64 connections | 20,000 (0.4, 3.0) | 80,000 (0.4, 3.0) | **0.25×** | 10,000 (0.4, 3.0) | **2.0×** |
+                        """,
+                        "| SET, 64 connections | – | – | 40,000 (0.4, 3.0) | – | – | – |",
+                        "| writes, 64 unary calls | – | 5,000 (0.4, 3.0) | – |");
     }
 
     @Test
-    void theChartStatesMachineVersionsPartitionsAndFailures() throws Exception {
-        assertThat(inChart("/*")).contains("2 cores <A & B>", "etcd 3.4", "16 partitions", "0.25× 2,500/s, 7 FAILED");
+    void theTablesShowTheWarmUpAndWhatJdk25Changes() {
+        assertThat(REPORT.markdown())
+                .contains(
+                        "| aitta-1 | synced | 42 s | 3 | 100 | 910 |",
+                        "| aitta-1-jdk25 | synced | 42 s, **not level** |",
+                        "| geometric mean |  |  | **1.10×** |");
     }
 
     @Test
-    void aLossExtendsAsFarToTheLeftAsAnEqualGainToTheRight() throws Exception {
-        String gain = "//*[@class='s0'][last()]";
-        String loss = "//*[@class='s1'][last()]";
-        assertThat(inChart("//*[@class='parity']/@x1"))
-                .isEqualTo(inChart(gain + "/@x"))
-                .isEqualTo(inChart(loss + "/@x + " + loss + "/@width"));
-        assertThat(inChart(loss + "/@width"))
-                .isEqualTo(inChart(gain + "/@width"))
-                .asInt()
-                .isGreaterThan(100);
+    void theChartStatesMachineVersionsAndWhatIsMissingOrCold() throws Exception {
+        assertThat(inChart("/*"))
+                .containsOnlyOnce("2 cores <A & B>")
+                .contains(
+                        "Redis 8, Kvrocks 2, etcd 3, Aitta 0.1.",
+                        "warm-up was over: aitta-1-jdk25.",
+                        "Failed or not run: kvrocks-3, etcd-3, aitta-3.");
+    }
+
+    @Test
+    void theBarsOfARowShareALinearScale() throws Exception {
+        // The first rectangle of each color is in the legend.
+        assertThat(inChart("//*[@class='redis'][2]/@width div //*[@class='aitta'][2]/@width"))
+                .isEqualTo("4");
+        assertThat(inChart("//*[@class='redis'][2]/@width div //*[@class='redis'][3]/@width"))
+                .isEqualTo("2");
+    }
+
+    @Test
+    void onlyTheMarkedPartOfThePageIsReplaced() throws Exception {
+        String page = Files.readString(Path.of("docs/PERFORMANCE.md"));
+        String updated = REPORT.insertedInto(page);
+        assertThat(updated)
+                .startsWith(page.substring(0, page.indexOf(Report.BEGIN)))
+                .containsOnlyOnce(REPORT.markdown())
+                .endsWith(page.substring(page.indexOf(Report.END)))
+                .isEqualTo(REPORT.insertedInto(updated));
+        assertThatThrownBy(() -> REPORT.insertedInto("# Performance\n")).hasMessageContaining(Report.BEGIN);
+    }
+
+    @Test
+    void aSavedMeasurementIsReadBackWhole(@TempDir Path directory) throws Exception {
+        Measurement measurement = REPORT.measurements().get(Contender.AITTA_1);
+        measurement.write(directory.resolve("aitta-1.json"));
+        assertThat(Measurement.read(directory.resolve("aitta-1.json"))).isEqualTo(measurement);
     }
 
     private static String inChart(String path) throws Exception {

@@ -1,19 +1,19 @@
 package io.aitta.integrations.compare;
 
+import java.net.HttpURLConnection;
+import java.net.Proxy;
+import java.net.URI;
 import io.aitta.Await;
 import io.aitta.cli.QuickstartPorts;
 import io.aitta.cli.node.LocalCluster;
 import io.aitta.cli.node.NodePlan;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
@@ -21,38 +21,52 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
-import redis.clients.jedis.exceptions.JedisConnectionException;
+import redis.clients.jedis.exceptions.JedisException;
 
-/** Runs the three nodes of one system on free ports. Stops them and deletes their data when closed, or when the JVM exits. */
+/** Runs the nodes of one system on free ports. Kills them and deletes their data when closed, or when the JVM exits. */
 final class Servers implements AutoCloseable {
-    static final int NODES = 3;
-    private static final String HOST = NodePlan.HOST;
-    private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
-    private static final int STOP_TIMEOUT_SECONDS = 70;
+    /**
+     * All but the first are in Kvrocks's favor: only writes of different workers share an fsync, a script otherwise
+     * locks the whole server, and a replica otherwise syncs each write by itself.
+     */
+    static final List<String> KVROCKS_SETTINGS = List.of(
+            "rocksdb.write_options.sync yes", "workers 32", "lua-strict-key-accessing yes", "replication-group-sync yes");
 
-    private final int basePort = QuickstartPorts.free(NODES);
+    private static final String HOST = NodePlan.HOST;
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
+
+    /** Aitta's ports, in the order of {@link NodePlan}. */
+    private static final List<String> PORTS = List.of("grpc", "cluster", "http", "redis", "replication");
+
+    private final int nodes;
+    private final int basePort;
     private final List<Process> processes = new ArrayList<>();
-    private final List<ProcessHandle> nodesOfQuickstart = new ArrayList<>();
     private final Thread hook = new Thread(this::stop);
     private final Path data;
     private final Path log;
 
     /** @param log receives the output of the processes, and is kept */
-    Servers(Path dataParent, Path log) throws IOException {
+    Servers(int nodes, Path dataParent, Path log) throws IOException {
+        this.nodes = nodes;
+        this.basePort = QuickstartPorts.free(nodes);
         this.log = Files.writeString(log, "");
         this.data = Files.createTempDirectory(dataParent, "data-").toAbsolutePath();
         Runtime.getRuntime().addShutdownHook(hook);
     }
 
+    int nodes() {
+        return nodes;
+    }
+
     /** Returns the port of the leader, because Aitta's client also sends its requests to the primary. */
     int startEtcd() throws IOException {
         IntFunction<String> peerUrl = node -> "http://" + HOST + ":" + (port(node) + 1);
-        String members = IntStream.range(0, NODES)
+        String members = IntStream.range(0, nodes)
                 .mapToObj(node -> "n" + node + "=" + peerUrl.apply(node))
                 .collect(Collectors.joining(","));
-        for (int node = 0; node < NODES; node++) {
+        for (int node = 0; node < nodes; node++) {
             String clientUrl = "http://" + HOST + ":" + port(node);
-            start(
+            start(new ProcessBuilder(
                     "etcd",
                     "--name=n" + node,
                     "--initial-cluster=" + members,
@@ -62,11 +76,11 @@ final class Servers implements AutoCloseable {
                     "--initial-advertise-peer-urls=" + peerUrl.apply(node),
                     "--quota-backend-bytes=" + (8L << 30),
                     "--logger=zap",
-                    "--log-level=error");
+                    "--log-level=error"));
         }
         var leader = new AtomicInteger();
         await("etcd has a leader", () -> {
-            try (var member = new EtcdStore(port(leader.updateAndGet(node -> (node + 1) % NODES)))) {
+            try (var member = new EtcdStore(port(leader.updateAndGet(node -> (node + 1) % nodes)))) {
                 var status = member.status();
                 return status.getLeader() == status.getHeader().getMemberId();
             } catch (StatusRuntimeException notListeningYet) {
@@ -78,53 +92,85 @@ final class Servers implements AutoCloseable {
 
     /** Returns the port of the primary. */
     int startRedis() throws IOException {
-        for (int node = 0; node < NODES; node++) {
-            Files.createDirectory(data.resolve("n" + node));
-            String settings =
-                    """
-                    bind %s
-                    port %d
-                    dir n%d
-                    save ""
-                    appendonly yes
-                    appendfsync always
-                    repl-diskless-sync-delay 0
-                    %s
-                    """;
-            String role = node == 0 ? "" : "replicaof " + HOST + " " + port(0);
-            Path file = data.resolve("n" + node + ".conf");
-            Files.writeString(file, String.format(Locale.ROOT, settings, HOST, port(node), node, role));
-            start("redis-server", file.toString());
-        }
-        await("Redis has two replicas", () -> {
-            try (var primary = new Jedis(HOST, port(0))) {
-                return primary.info("replication")
-                                .lines()
-                                .filter(line -> line.contains("state=online"))
-                                .count()
-                        == NODES - 1;
-            } catch (JedisConnectionException notListeningYet) {
-                return false;
+        var settings = List.of("save \"\"", "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0");
+        return startWithReplicas(settings, "redis-server");
+    }
+
+    /** Returns the port of the primary. */
+    int startKvrocks() throws IOException {
+        var settings = new ArrayList<>(KVROCKS_SETTINGS);
+        settings.add("log-dir stdout");
+        return startWithReplicas(settings, "kvrocks", "-c");
+    }
+
+    /** @param command gets the name of a configuration file as a further argument */
+    private int startWithReplicas(List<String> settings, String... command) throws IOException {
+        for (int node = 0; node < nodes; node++) {
+            var lines = new ArrayList<>(settings);
+            lines.add("bind " + HOST);
+            lines.add("port " + port(node));
+            lines.add("dir " + Files.createDirectory(data.resolve("n" + node)).getFileName());
+            if (node > 0) {
+                lines.add("slaveof " + HOST + " " + port(0));
             }
-        });
+            var builder = new ProcessBuilder(command);
+            builder.command().add(Files.write(data.resolve("n" + node + ".conf"), lines).toString());
+            start(builder);
+            String ready = node == 0 ? "role:master" : "master_link_status:up";
+            int port = port(node);
+            await(command[0] + " reports " + ready, () -> {
+                try (var server = new Jedis(HOST, port)) {
+                    return server.info("replication").contains(ready);
+                } catch (JedisException notReadyYet) {
+                    return false;
+                }
+            });
+        }
         return port(0);
     }
 
-    /** Starts a quickstart, and returns its first node's gRPC port. */
-    int startAitta(Path launcher) throws IOException {
-        start(launcher.toString(), "quickstart", "--base-port=" + basePort, "--data-dir=" + data);
-        await("Aitta is ready", () -> output().contains(" ready in "));
-        processes
-                .get(0)
-                .children()
-                .filter(child -> arguments(child).contains("serve"))
-                .forEach(nodesOfQuickstart::add);
+    /** Runs {@code aitta serve} for each node, and returns the first one's gRPC port. */
+    int startAitta(Path launcher, Path jdk, String javaOptions) throws IOException {
+        String seeds = IntStream.range(0, nodes)
+                .mapToObj(node -> HOST + ":" + port(node, "cluster"))
+                .collect(Collectors.joining(","));
+        for (int node = 0; node < nodes; node++) {
+            var builder = new ProcessBuilder(
+                    launcher.toString(),
+                    "serve",
+                    "--node-id=n" + node,
+                    "--data-dir=" + data.resolve("n" + node),
+                    "--host=" + HOST,
+                    "--seeds=" + seeds);
+            for (String use : PORTS) {
+                builder.command().add("--" + use + "-port=" + port(node, use));
+            }
+            builder.environment().put("JAVA_HOME", jdk.toString());
+            builder.environment().put("AITTA_JAVA_OPTS", javaOptions);
+            start(builder);
+        }
+        await("Aitta is ready", () -> IntStream.range(0, nodes).allMatch(this::isAittaReady));
         return basePort;
+    }
+
+    private boolean isAittaReady(int node) {
+        try {
+            var url = URI.create("http://" + HOST + ":" + port(node, "http") + "/ready").toURL();
+            var connection = (HttpURLConnection) url.openConnection(Proxy.NO_PROXY);
+            connection.setReadTimeout((int) Trial.TIMEOUT.toMillis());
+            try {
+                return connection.getResponseCode() == HttpURLConnection.HTTP_OK;
+            } finally {
+                connection.disconnect();
+            }
+        } catch (IOException notListeningYet) {
+            return false;
+        }
     }
 
     /** Returns the Redis port of the Aitta node that is the primary of the table's first partition. */
     int aittaRedisPort(String table) {
-        try (var node = new Jedis(HOST, basePort + 3, (int) START_TIMEOUT.toMillis())) {
+        try (var node = new Jedis(HOST, port(0, "redis"), (int) Trial.TIMEOUT.toMillis())) {
             node.sendCommand(Protocol.Command.SELECT, table);
             var ranges = (List<?>) node.sendCommand(Protocol.Command.CLUSTER, "SLOTS");
             var primary = (List<?>) ((List<?>) ranges.get(0)).get(2);
@@ -132,24 +178,17 @@ final class Servers implements AutoCloseable {
         }
     }
 
-    /** Returns the options for heap, collector and compiler with which Aitta's nodes run. */
-    String aittaJvmOptions() {
-        return arguments(nodesOfQuickstart.get(0)).stream()
-                .filter(argument -> argument.matches("-Xm.*|-XX:.*(GC|Tiered.*)"))
-                .collect(Collectors.joining(" "));
-    }
-
-    private static List<String> arguments(ProcessHandle process) {
-        return process.info().arguments().map(List::of).orElse(List.of());
+    private int port(int node, String use) {
+        return port(node) + PORTS.indexOf(use);
     }
 
     private int port(int node) {
-        return NodePlan.of(NODES, basePort, data).get(node).grpcPort();
+        return NodePlan.of(nodes, basePort, data).get(node).grpcPort();
     }
 
     /** Fails after {@link #stop}, which deletes the working directory. */
-    private synchronized void start(String... command) throws IOException {
-        processes.add(new ProcessBuilder(command)
+    private synchronized void start(ProcessBuilder process) throws IOException {
+        processes.add(process
                 .directory(data.toFile())
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
@@ -165,17 +204,8 @@ final class Servers implements AutoCloseable {
 
     /** Two nodes would keep serving, and faster than three. */
     synchronized void requireAlive() {
-        if (!processes.stream().allMatch(Process::isAlive)
-                || !nodesOfQuickstart.stream().allMatch(ProcessHandle::isAlive)) {
+        if (!processes.stream().allMatch(Process::isAlive)) {
             throw new IllegalStateException("a server has exited; see " + log);
-        }
-    }
-
-    private String output() {
-        try {
-            return Files.readString(log);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
     }
 
@@ -188,11 +218,10 @@ final class Servers implements AutoCloseable {
 
     private synchronized void stop() {
         for (Process process : processes) {
-            process.destroy();
-            process.onExit()
-                    .completeOnTimeout(process, STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS)
-                    .join();
+            // Redis forks to rewrite its log.
+            List<ProcessHandle> children = process.descendants().toList();
             process.destroyForcibly().onExit().join();
+            children.forEach(ProcessHandle::destroyForcibly);
         }
         if (Files.exists(data)) {
             LocalCluster.remove(data);

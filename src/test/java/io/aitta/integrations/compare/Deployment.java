@@ -1,0 +1,110 @@
+package io.aitta.integrations.compare;
+
+import com.google.common.io.Closer;
+import io.aitta.cli.node.NodePlan;
+import io.aitta.cli.tools.bench.BenchStore;
+import io.aitta.client.AittaClient;
+import io.aitta.proto.v1.CreateTableRequest;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/**
+ * A running system with its clients.
+ *
+ * @param name with the version
+ * @param settings what else decides its speed or its durability
+ */
+record Deployment(String name, String settings, Stores stores) {
+    /** Those of the systemd unit in {@code deploy/}. The collector and the compilers are the JVM's defaults. */
+    static final String JAVA_OPTIONS = "-Xms1g -Xmx1g";
+
+    interface Stores {
+        BenchStore of(int partitions, Scenario scenario) throws IOException;
+    }
+
+    /** @param clients gets what must be closed before the servers */
+    static Deployment etcd(Servers servers, Closer clients) throws IOException {
+        var store = clients.register(new EtcdStore(servers.startEtcd()));
+        return new Deployment("etcd " + version("etcd"), "defaults", (partitions, scenario) -> store);
+    }
+
+    /**
+     * A replica with {@code appendfsync always} fsyncs before it writes to its sockets, so WAIT implies the fsync. WAITAOF
+     * would promise it, but can take until the replica's next periodic acknowledgement, a second later.
+     */
+    static Deployment redis(Servers servers, Closer clients) throws IOException {
+        String name = "Redis " + version("redis-server");
+        return overRedisPort(name, List.of("appendfsync always"), servers.startRedis(), waitFor(servers, 0), clients);
+    }
+
+    /**
+     * Its WAIT can miss the acknowledgement, and then blocks until the next write (apache/kvrocks#3244). So it has a
+     * timeout, after which the write counts as done.
+     */
+    static Deployment kvrocks(Servers servers, Closer clients) throws IOException {
+        String name = "Kvrocks " + version("kvrocks");
+        return overRedisPort(name, Servers.KVROCKS_SETTINGS, servers.startKvrocks(), waitFor(servers, 20), clients);
+    }
+
+    /** The command that waits for one replica, if there are any. A timeout of 0 means none. */
+    private static List<String> waitFor(Servers servers, int timeoutMillis) {
+        return servers.nodes() == 1 ? List.of() : List.of("WAIT", "1", Integer.toString(timeoutMillis));
+    }
+
+    private static Deployment overRedisPort(String name, List<String> settings, int port, List<String> wait, Closer clients)
+            throws IOException {
+        var store = clients.register(new RedisStore(port, "0", wait));
+        String waiting = wait.isEmpty() ? "" : "; `" + String.join(" ", wait) + "` with each write or pipeline";
+        return new Deployment(
+                name,
+                "`" + String.join("`, `", settings) + "`" + waiting,
+                (partitions, scenario) -> store.sending(scenario.command));
+    }
+
+    /** @param tables the number of partitions of each */
+    static Deployment aitta(Servers servers, Closer clients, Path launcher, Path jdk, List<Integer> tables)
+            throws IOException {
+        String javaOptions = System.getenv().getOrDefault("AITTA_JAVA_OPTS", JAVA_OPTIONS);
+        String settings = "JDK " + version(jdk.resolve("bin/java").toString()) + ", `" + javaOptions + "`";
+        var builder = AittaClient.builder()
+                .endpoints(NodePlan.HOST + ":" + servers.startAitta(launcher, jdk, javaOptions))
+                .deadline(Trial.TIMEOUT);
+        AittaClient streaming = builder.build();
+        clients.register(streaming::close);
+        AittaClient unary = builder.pipelining(false).build();
+        clients.register(unary::close);
+        for (int partitions : tables) {
+            var request = CreateTableRequest.newBuilder().setName("bench" + partitions);
+            streaming.admin().createTable(request.setPartitions(partitions).setReplicas(servers.nodes()).build());
+        }
+        var redisStores = new HashMap<String, RedisStore>();
+        return new Deployment("Aitta " + version(launcher.toString()), settings, (partitions, scenario) -> {
+            String table = "bench" + partitions;
+            return switch (scenario.api) {
+                case STREAMING -> BenchStore.of(streaming.table(table));
+                case UNARY -> BenchStore.of(unary.table(table));
+                case REDIS -> {
+                    // Looked up for each load, because the balancer may have moved the primary.
+                    int port = servers.aittaRedisPort(table);
+                    String address = table + "@" + port;
+                    if (!redisStores.containsKey(address)) {
+                        redisStores.put(address, clients.register(new RedisStore(port, table, List.of())));
+                    }
+                    yield redisStores.get(address).sending(scenario.command);
+                }
+            };
+        });
+    }
+
+    private static String version(String program) throws IOException {
+        try (var printed = new ProcessBuilder(program, "--version").start().getInputStream()) {
+            var version = Pattern.compile("\\d+(\\.\\d+)+|\\d+(?= )")
+                    .matcher(new String(printed.readAllBytes(), StandardCharsets.UTF_8));
+            return version.find() ? version.group() : "(unknown version)";
+        }
+    }
+}

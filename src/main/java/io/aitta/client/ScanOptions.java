@@ -26,8 +26,8 @@ public final class ScanOptions {
     }
 
     /**
-     * Returns the keys in the order of their bytes, across the whole table. This is slower. If the range has keys of
-     * several partitions, each page is read from new snapshots.
+     * Returns the keys in the order of their bytes, across the whole table. This is slower, unless the table was
+     * created with an ordered index. If the range has keys of several partitions, each page is read from new snapshots.
      */
     public ScanOptions ordered() {
         return new ScanOptions(request.toBuilder().setOrdered(true), limit, pageSize);

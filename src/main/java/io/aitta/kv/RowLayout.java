@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.KeyHash;
@@ -25,6 +26,7 @@ import java.util.function.BiConsumer;
  *   bucket 2 key name            StoredField: an element of a collection or a chunk of a string, see FieldKey
  *   bucket 3 key                 StoredValue: a small string, or the header of a collection or of a string in Chunks
  *   bucket 4 time key            empty: the expiry index
+ *   0      5 key                 StoredValue: a copy of the key's row of type 3, if there is an OrderedIndex
  * </pre>
  *
  * A session's slot has four bytes and a time, in milliseconds, has eight; both are big-endian.
@@ -36,6 +38,7 @@ public final class RowLayout {
     public static final byte FIELD = 2;
     public static final byte VALUE = 3;
     public static final byte EXPIRY = 4;
+    public static final byte ORDERED = 5;
 
     /** The length of the bucket and the type. */
     public static final int PREFIX_BYTES = 2;
@@ -76,11 +79,15 @@ public final class RowLayout {
 
     private RowLayout() {}
 
-    /** The rows that a log entry writes in a partition with these slots. */
-    public static RowBatch rowsOf(Effects effects, SlotRange slots) {
+    /** The rows that a log entry writes in a replica with this state. */
+    public static RowBatch rowsOf(Effects effects, ApplyStateRecordOrBuilder replica) {
         var rows = new RowBatch();
+        int firstBucket = SlotRanges.of(replica).firstBucket();
         effects.getChangesList().forEach(change -> write(change, rows));
-        effects.getSessionsList().forEach(update -> write(update, slots.firstBucket(), rows));
+        effects.getSessionsList().forEach(update -> write(update, firstBucket, rows));
+        if (replica.getOrderedIndex()) {
+            OrderedIndex.update(effects, rows);
+        }
         return rows;
     }
 

@@ -187,6 +187,14 @@ final class TopologyPlacements implements Placements {
     }
 
     @Override
+    public boolean hasOrderedIndex(PartitionId partition) {
+        return topology.get()
+                .table(partition.table())
+                .filter(table -> table.message().getOptions().getOrderedIndex())
+                .isPresent();
+    }
+
+    @Override
     public SlotRange initialSlotsOf(PartitionId partition) {
         var now = topology.get();
         var own = now.partition(partition).map(PartitionInfo::slots).orElse(SlotRange.ALL);

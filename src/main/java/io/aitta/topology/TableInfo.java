@@ -108,9 +108,9 @@ public final class TableInfo extends RecordView<TableRecord> {
         return with(table -> table.setPartitionsWanted(wanted > partitions() ? wanted : 0));
     }
 
-    /** With one more partition. */
+    /** With one more partition, and without the ordered index, which the split drops. */
     public TableInfo afterSplit() {
-        return with(table -> table.setPartitions(partitions() + 1)).withPartitionsWanted(partitionsWanted());
+        return with(table -> table.setPartitions(partitions() + 1).setOptions(table.getOptions().toBuilder().clearOrderedIndex())).withPartitionsWanted(partitionsWanted());
     }
 
     public TableInfo afterRecovery() {

@@ -106,7 +106,7 @@ public final class MemoryState implements RowReader {
     }
 
     void write(Effects effects) {
-        var batch = RowLayout.rowsOf(effects, SlotRanges.of(applied));
+        var batch = RowLayout.rowsOf(effects, applied);
         ApplyStates.advance(applied, effects);
         batch.deletedRanges().forEach((from, to) -> rows.subMap(from, to).clear());
         batch.rows().forEach((key, row) -> store(rows, key, Optional.of(row).filter(it -> it != RowBatch.TOMBSTONE)));

@@ -65,6 +65,10 @@ record TableService(AdminCommandSender commands, TopologyView view, TopologySour
                     Integer.toUnsignedString(request.getReplicas())
                             + " replicas: a partition has 1 to 7; leave it out for the cluster's default");
         }
+        if (request.getOptions().getOrderedIndex() && !request.getSinglePartition()) {
+            throw AdminValidator.badOption(
+                    "options.ordered_index", "it needs a single-partition table, because a split drops the index");
+        }
         check(request.getOptions());
         var command = new AdminCommand.CreateTable(
                 request.getName(),
@@ -90,6 +94,10 @@ record TableService(AdminCommandSender commands, TopologyView view, TopologySour
                     "options",
                     "nothing to alter; give sharded, default_time_to_live_millis, default_read_consistency,"
                             + " redis_mode or max_value_bytes");
+        }
+        if (options.hasOrderedIndex()) {
+            throw AdminValidator.badOption(
+                    "options.ordered_index", "it is fixed when a table is created; export the keys into a new table");
         }
         check(options);
         var command = new AdminCommand.AlterTable(request.getName(), options, request.getSharded());

@@ -136,8 +136,8 @@ final class BenchCommand extends CliCommand {
 
     @Option(
             names = "--ordered",
-            description = "Scan in key order, as YCSB specifies. That is much slower: "
-                    + "without it, a short scan reads one bucket of slots instead of 256.")
+            description = "Scan in key order, as YCSB specifies. A short scan then reads 256 buckets of slots "
+                    + "instead of one, unless the table was created with --ordered-index.")
     private boolean ordered;
 
     @Option(names = "--partitions", paramLabel = "N", description = "For a new table (default: 1).")

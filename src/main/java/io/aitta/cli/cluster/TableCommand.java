@@ -78,6 +78,12 @@ final class TableCommand extends CommandGroup {
         private boolean singlePartition;
 
         @Option(
+                names = "--ordered-index",
+                description = "With --single-partition: make ordered scans fast, by storing keys and small strings "
+                        + "a second time, in key order. It cannot be added later.")
+        private boolean orderedIndex;
+
+        @Option(
                 names = "--replicas",
                 paramLabel = "R",
                 description =
@@ -92,6 +98,9 @@ final class TableCommand extends CommandGroup {
             var request = createRequest(name, partitions, replicas)
                     .setSinglePartition(singlePartition)
                     .setOptions(options.options());
+            if (orderedIndex) {
+                request.getOptionsBuilder().setOrderedIndex(true);
+            }
             var response = admin().createTable(request.build());
             printResult(
                     "table " + name + " created: "
@@ -142,7 +151,7 @@ final class TableCommand extends CommandGroup {
         @Option(
                 names = "--sharded",
                 description = "Let a single-partition table split from now on. The keys of an atomic request must then "
-                        + "have one slot. This cannot be undone.")
+                        + "have one slot, and the first split drops an ordered index. This cannot be undone.")
         private boolean sharded;
 
         @Option(names = "--yes", description = "With --sharded: do not ask, even if recent requests would now fail.")

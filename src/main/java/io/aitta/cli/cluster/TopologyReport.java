@@ -96,6 +96,10 @@ final class TopologyReport {
                         .map(table -> table.getName() + " is being split into " + table.getPartitionsWanted()
                                 + " partitions\n")
                         .collect(Collectors.joining())
+                + tables.stream()
+                        .filter(table -> table.getOptions().getOrderedIndex())
+                        .map(table -> table.getName() + " has an ordered index\n")
+                        .collect(Collectors.joining())
                 + tables.stream().map(TopologyReport::redisMode).collect(Collectors.joining());
     }
 

@@ -62,8 +62,8 @@ final class RangeCommands {
 
         @Option(
                 names = "--ordered",
-                description = "Print the keys in the order of their bytes. This is slower, and if it spans partitions, "
-                        + "each page is read from new snapshots.")
+                description = "Print the keys in the order of their bytes. This is slower, unless the table has an "
+                        + "ordered index. If it spans partitions, each page is read from new snapshots.")
         private boolean ordered;
 
         @Option(names = "--limit", paramLabel = "N", description = "The maximum number of keys to print.")

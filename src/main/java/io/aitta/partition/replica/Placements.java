@@ -72,6 +72,11 @@ public interface Placements {
         return SlotRange.ALL;
     }
 
+    /** Whether the partition's table has an {@link io.aitta.kv.OrderedIndex}. */
+    default boolean hasOrderedIndex(PartitionId partition) {
+        return false;
+    }
+
     /** Whether the partition was removed, so that its remaining data can be removed too. */
     boolean isGone(PartitionId partition);
 }

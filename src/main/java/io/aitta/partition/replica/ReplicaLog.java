@@ -306,7 +306,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** Reads entries that the store has not applied. Those before the last checkpoint are not in memory yet. */
     private void onRecovered(BinlogState state) {
         if (local.appliedIndex() == 0) {
-            local.store().bootstrap(replicaContext.placements().initialSlotsOf(id));
+            var placements = replicaContext.placements();
+            local.store().bootstrap(placements.initialSlotsOf(id), placements.hasOrderedIndex(id));
         }
         var log = state.durable().log();
         var first = LogIndex.max(new LogIndex(local.appliedIndex()), log.base()).next();

@@ -47,7 +47,7 @@ public final class ContentDigest {
     void add(byte[] key, byte[] row) {
         var kind =
                 switch (RowLayout.typeOf(key)) {
-                    case RowLayout.VALUE, RowLayout.FIELD -> values;
+                    case RowLayout.VALUE, RowLayout.FIELD, RowLayout.ORDERED -> values;
                     case RowLayout.SESSION -> sessions;
                     case RowLayout.EXPIRY -> expiry;
                     default ->

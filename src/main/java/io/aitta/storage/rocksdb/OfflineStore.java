@@ -59,7 +59,7 @@ public final class OfflineStore {
     private static final class Counts {
         final PartitionId partition;
         ApplyStateRecord applyState;
-        final long[] kinds = new long[RowLayout.EXPIRY + 1];
+        final long[] kinds = new long[RowLayout.ORDERED + 1];
         /** The number of rows that the collections should have. */
         long fields;
 
@@ -149,6 +149,13 @@ public final class OfflineStore {
                         "the rows of collections",
                         "there are " + found.kinds[RowLayout.FIELD] + ", and the collections should have "
                                 + found.fields);
+            }
+            long copies = found.applyState != null && found.applyState.getOrderedIndex() ? found.kinds[RowLayout.VALUE] : 0;
+            if (copies != found.kinds[RowLayout.ORDERED]) {
+                problem(
+                        found.partition,
+                        "the ordered index",
+                        "it has " + found.kinds[RowLayout.ORDERED] + " keys, and should have " + copies);
             }
             replicas.add(new Replica(
                     found.partition,
@@ -248,6 +255,7 @@ public final class OfflineStore {
                     case RowLayout.FIELD -> "the field " + quoted(rest);
                     case RowLayout.SESSION -> "the session row " + quoted(rest);
                     case RowLayout.EXPIRY -> "an entry of the expiry index";
+                    case RowLayout.ORDERED -> "the ordered index's copy of key " + quoted(rest);
                     default -> name(key);
                 };
         try {
@@ -256,6 +264,12 @@ public final class OfflineStore {
                 case RowLayout.FIELD -> StoredField.parseFrom(row);
                 case RowLayout.SESSION -> StoredSession.parseFrom(row);
                 case RowLayout.EXPIRY -> ExpiryEntry.of(key);
+                case RowLayout.ORDERED -> {
+                    byte[] original = RowKeys.row(replica.applyState.getDataId(), RowLayout.value(rest));
+                    if (!Arrays.equals(db.get(reading, original), row)) {
+                        problem(replica.partition, where, "it differs from the key's value");
+                    }
+                }
                 default -> {
                     problem(replica.partition, where, "there is no kind " + kind + " of rows");
                     return;

@@ -30,9 +30,10 @@ public interface ReplicaStore {
     /**
      * Sets the slots that the partition had before its first entry. Without this call they are all slots.
      *
+     * @param hasOrderedIndex whether to keep an {@link io.aitta.kv.OrderedIndex}; only with all slots
      * @throws IllegalStateException if an entry has been applied
      */
-    void bootstrap(SlotRange slots);
+    void bootstrap(SlotRange slots, boolean hasOrderedIndex);
 
     /**
      * Applies a data entry: writes its rows and the apply state in one batch.

@@ -84,12 +84,12 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
-    public void bootstrap(SlotRange slots) {
+    public void bootstrap(SlotRange slots, boolean hasOrderedIndex) {
         withApplyLock("bootstrap a replica", () -> {
             if (applyState.getAppliedIndex() > 0) {
                 throw new IllegalStateException(partition + " has applied entries, so only its log changes its slots");
             }
-            move(applyState.toBuilder().setSlots(SlotRanges.encode(slots)).build());
+            move(applyState.toBuilder().setSlots(SlotRanges.encode(slots)).setOrderedIndex(hasOrderedIndex).build());
             return null;
         });
     }
@@ -104,7 +104,7 @@ final class RocksReplica implements ReplicaStore {
             });
             return;
         }
-        var written = RowLayout.rowsOf(effects, SlotRanges.of(applyState));
+        var written = RowLayout.rowsOf(effects, applyState);
         withApplyLock("apply an entry", () -> {
             try (var batch = new WriteBatch()) {
                 add(written, batch);
@@ -119,7 +119,7 @@ final class RocksReplica implements ReplicaStore {
         var child = partition.sibling(effects.getSplit().getChild());
         var departing = SlotRanges.decode(effects.getSplit().getSlots());
         var departingRows = RowKeys.rowsOf(applyState.getDataId(), departing);
-        var written = RowLayout.rowsOf(effects, SlotRanges.of(applyState));
+        var written = RowLayout.rowsOf(effects, applyState);
         long stamp = rows.writeLock();
         try (var batch = new WriteBatch()) {
             requireThere();

@@ -1,5 +1,7 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.common.KeyHash;
+import io.aitta.kv.OrderedIndex;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.Chunks;
@@ -52,7 +54,9 @@ final class RocksView implements ReplicaStore.View {
             int maxBytes,
             boolean keysOnly,
             long nowMillis) {
-        var scan = new BucketScan(snapshot, RowLayout.VALUE, selection, after == null ? null : RowLayout.value(after));
+        var scan = OrderedIndex.serves(applyState(), selection)
+                ? new BucketScan(snapshot, RowLayout.ORDERED, OrderedIndex.select(selection.span()), after == null ? null : OrderedIndex.row(after))
+                : new BucketScan(snapshot, RowLayout.VALUE, selection, after == null ? null : RowLayout.value(after));
         return guard.inside("scan", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
@@ -125,7 +129,7 @@ final class RocksView implements ReplicaStore.View {
         byte[] header = snapshot.rowKey();
         var prefix = FieldKey.prefixOf(key);
         var string = new Chunks.Assembler(0, Chunks.length(stored));
-        snapshot.seek(RowLayout.row(RowLayout.bucketOf(header), RowLayout.FIELD, prefix));
+        snapshot.seek(RowLayout.row(KeyHash.bucketOf(key.toByteArray()), RowLayout.FIELD, prefix));
         // Stops at the last chunk, because a further step could pass many tombstones.
         for (long left = stored.getFields(); left > 0; left--) {
             if (!snapshot.isAtRow() || !RowLayout.keyIn(snapshot.rowKey()).startsWith(prefix)) {

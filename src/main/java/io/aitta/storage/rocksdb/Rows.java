@@ -68,14 +68,14 @@ final class Rows {
                 ? Integer.MAX_VALUE
                 : switch (key.byteAt(1)) {
                     case RowLayout.SESSION -> 1 + Integer.BYTES;
-                    case RowLayout.VALUE -> 1;
+                    case RowLayout.VALUE, RowLayout.ORDERED -> 1;
                     case RowLayout.FIELD -> 1 + 2;
                     case RowLayout.EXPIRY -> Long.BYTES + 1;
                     default -> Integer.MAX_VALUE;
                 };
         if (key.size() - RowLayout.PREFIX_BYTES < least) {
             throw new IllegalArgumentException(
-                    "a chunk has a row that is no session, value, field or entry of the expiry index");
+                    "a chunk has a row that is no session, value, field or entry of an index");
         }
     }
 

@@ -115,7 +115,7 @@ public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
     }
 
     @Override
-    public void bootstrap(SlotRange slots) {}
+    public void bootstrap(SlotRange slots, boolean hasOrderedIndex) {}
 
     @Override
     public void skip(long index, long term, Membership membership) {

@@ -85,7 +85,7 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
-    public void bootstrap(SlotRange slots) {}
+    public void bootstrap(SlotRange slots, boolean hasOrderedIndex) {}
 
     @Override
     public void skip(long index, long term, Membership membership) {

@@ -64,8 +64,10 @@ class ScanPropertyTest {
             @ForAll @IntRange(max = 3) int unwanted,
             @ForAll boolean keysOnly,
             @ForAll boolean ordered,
+            @ForAll boolean indexed,
             @ForAll @IntRange(max = 20) int later) {
         var replica = store.replica(new PartitionId("t", 1, tries++));
+        replica.bootstrap(SlotRange.ALL, indexed);
         var model = new TreeMap<ByteString, Cell>(
                 Comparator.<ByteString>comparingInt(key -> ordered ? 0 : KeyHash.bucketOf(key.toByteArray()))
                         .thenComparing(ByteString.unsignedLexicographicalComparator()));

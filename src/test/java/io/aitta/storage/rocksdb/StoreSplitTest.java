@@ -135,7 +135,7 @@ class StoreSplitTest {
     @Test
     void aLaggingParentNeverOverwritesItsChild() {
         var child = store.replica(CHILD);
-        child.bootstrap(UPPER);
+        child.bootstrap(UPPER, false);
         apply(child, set("foo", "newer"));
         var state = child.applyState();
         Entries.split(parent, 1, UPPER);
@@ -174,7 +174,7 @@ class StoreSplitTest {
         for (var span : List.of(KeySpan.ALL, KeySpan.ofPrefix(utf8("k")))) {
             byte[] entry = Entries.evaluate(parent, 1, List.of(Operations.deleteRange(span, null)))
                     .entry();
-            assertThat(RowLayout.rowsOf(EffectsCodec.decode(entry), SlotRange.ALL)
+            assertThat(RowLayout.rowsOf(EffectsCodec.decode(entry), parent.applyState())
                             .deletedRanges())
                     .hasSize(1);
         }

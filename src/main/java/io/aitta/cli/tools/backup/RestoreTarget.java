@@ -97,12 +97,16 @@ public interface RestoreTarget {
 
         @Override
         public void create(String name, TableBackup like, int partitions, int replicas) {
+            var options = like.options().toProto().toBuilder();
+            if (like.options().orderedIndex() && !like.sharded()) {
+                options.setOrderedIndex(true);
+            }
             admin().createTable(CreateTableRequest.newBuilder()
                     .setName(name)
                     .setPartitions(partitions)
                     .setSinglePartition(!like.sharded())
                     .setReplicas(replicas)
-                    .setOptions(like.options().toProto())
+                    .setOptions(options)
                     .build());
         }
 

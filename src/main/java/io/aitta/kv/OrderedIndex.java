@@ -1,0 +1,64 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
+import java.util.List;
+
+/**
+ * A copy of all {@link RowLayout#VALUE} rows in key order, so that an ordered scan takes one seek instead of one for each
+ * bucket. A single-partition table may have it from its creation to its first split, which drops it.
+ *
+ * <p>The rows in the buckets stay, although they could be left out of a table that never splits: cursors, hash tags and
+ * range deletions rely on them, and so the table can still be sharded without moving a row. Each replica derives the
+ * copies from the rows of an entry, so neither the evaluator nor the binlog knows of them.
+ */
+public final class OrderedIndex {
+    private static final int BUCKET = 0;
+
+    private OrderedIndex() {}
+
+    /** Whether a replica has the index, and it is the best way to read the selection. A hash tag needs one seek anyway. */
+    public static boolean serves(ApplyStateRecordOrBuilder replica, Selection selection) {
+        return replica.getOrderedIndex()
+                && selection.ordered()
+                && selection.slots().equals(SlotRange.ALL);
+    }
+
+    /** Selects the {@link RowLayout#ORDERED} rows of a span. They are in one bucket, so they need no merge. */
+    public static Selection select(KeySpan span) {
+        return new Selection(span, SlotRange.ofBuckets(BUCKET, BUCKET), false);
+    }
+
+    /** The key of the copy of a key's value row. */
+    public static byte[] row(ByteString key) {
+        return RowLayout.row(BUCKET, RowLayout.ORDERED, key);
+    }
+
+    /** Adds what keeps the index up to date to the other rows of an entry. */
+    static void update(Effects effects, RowBatch rows) {
+        if (effects.hasSplit()) {
+            delete(KeySpan.ALL, rows);
+            return;
+        }
+        for (Change change : effects.getChangesList()) {
+            // Other deletions have a tombstone for each key, or one for all rows of the partition.
+            if (change.getDroppedBucketsCount() > 0) {
+                delete(new KeySpan(change.getKey(), change.getTo()), rows);
+            }
+        }
+        for (byte[] key : List.copyOf(rows.rows().keySet())) {
+            if (RowLayout.typeOf(key) == RowLayout.VALUE) {
+                // The row may be RowBatch.TOMBSTONE.
+                rows.put(row(RowLayout.keyIn(key)), rows.rows().get(key));
+            }
+        }
+    }
+
+    private static void delete(KeySpan span, RowBatch rows) {
+        rows.deleteRange(
+                row(span.from()), span.to().isEmpty() ? RowLayout.end(BUCKET, RowLayout.ORDERED) : row(span.to()));
+    }
+}

@@ -23,7 +23,8 @@ public final class ApplyStates {
             if (departing.last() != owned.last() || departing.first() % KeyHash.SLOTS_PER_BUCKET != 0) {
                 throw new IllegalArgumentException("cannot split " + departing + " off " + owned);
             }
-            state.setSlots(SlotRanges.encode(new SlotRange(owned.first(), departing.first() - 1))).clearOrderedIndex();
+            state.setSlots(SlotRanges.encode(new SlotRange(owned.first(), departing.first() - 1)))
+                    .clearOrderedIndex();
         }
         return state.setTimestampMillis(effects.getTimestampMillis())
                 .setRevision(effects.getRevision())

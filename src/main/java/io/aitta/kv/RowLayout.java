@@ -1,10 +1,10 @@
 package io.aitta.kv;
 
-import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.SessionUpdate;

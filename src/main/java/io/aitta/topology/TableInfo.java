@@ -110,7 +110,9 @@ public final class TableInfo extends RecordView<TableRecord> {
 
     /** With one more partition, and without the ordered index, which the split drops. */
     public TableInfo afterSplit() {
-        return with(table -> table.setPartitions(partitions() + 1).setOptions(table.getOptions().toBuilder().clearOrderedIndex())).withPartitionsWanted(partitionsWanted());
+        return with(table -> table.setPartitions(partitions() + 1)
+                        .setOptions(table.getOptions().toBuilder().clearOrderedIndex()))
+                .withPartitionsWanted(partitionsWanted());
     }
 
     public TableInfo afterRecovery() {

@@ -150,7 +150,8 @@ public final class OfflineStore {
                         "there are " + found.kinds[RowLayout.FIELD] + ", and the collections should have "
                                 + found.fields);
             }
-            long copies = found.applyState != null && found.applyState.getOrderedIndex() ? found.kinds[RowLayout.VALUE] : 0;
+            long copies =
+                    found.applyState != null && found.applyState.getOrderedIndex() ? found.kinds[RowLayout.VALUE] : 0;
             if (copies != found.kinds[RowLayout.ORDERED]) {
                 problem(
                         found.partition,

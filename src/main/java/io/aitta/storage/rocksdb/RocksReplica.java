@@ -89,7 +89,10 @@ final class RocksReplica implements ReplicaStore {
             if (applyState.getAppliedIndex() > 0) {
                 throw new IllegalStateException(partition + " has applied entries, so only its log changes its slots");
             }
-            move(applyState.toBuilder().setSlots(SlotRanges.encode(slots)).setOrderedIndex(hasOrderedIndex).build());
+            move(applyState.toBuilder()
+                    .setSlots(SlotRanges.encode(slots))
+                    .setOrderedIndex(hasOrderedIndex)
+                    .build());
             return null;
         });
     }

@@ -1,13 +1,13 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.common.KeyHash;
-import io.aitta.kv.OrderedIndex;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.KeyHash;
 import io.aitta.kv.Chunks;
 import io.aitta.kv.Expiry;
 import io.aitta.kv.FieldKey;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.OrderedIndex;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.Selection;
 import io.aitta.kv.SlotRanges;
@@ -55,7 +55,11 @@ final class RocksView implements ReplicaStore.View {
             boolean keysOnly,
             long nowMillis) {
         var scan = OrderedIndex.serves(applyState(), selection)
-                ? new BucketScan(snapshot, RowLayout.ORDERED, OrderedIndex.select(selection.span()), after == null ? null : OrderedIndex.row(after))
+                ? new BucketScan(
+                        snapshot,
+                        RowLayout.ORDERED,
+                        OrderedIndex.select(selection.span()),
+                        after == null ? null : OrderedIndex.row(after))
                 : new BucketScan(snapshot, RowLayout.VALUE, selection, after == null ? null : RowLayout.value(after));
         return guard.inside("scan", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();

@@ -1,12 +1,12 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.proto.v1.CompareReplicasRequest;
-import io.aitta.Await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
 import io.aitta.cli.Shell;
+import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.TableOptions;
 import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeEach;

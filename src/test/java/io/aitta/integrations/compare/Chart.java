@@ -56,7 +56,11 @@ final class Chart {
         text("title", MARGIN, y, "Operations per second");
         legend();
         y += 20;
-        text("note", MARGIN, y, "Longer is faster; each row has its own scale. Writes are fsynced, with three nodes on two.");
+        text(
+                "note",
+                MARGIN,
+                y,
+                "Longer is faster; each row has its own scale. Writes are fsynced: with three nodes on two, but in Kvrocks on one.");
         Report.SECTIONS.forEach(this::section);
         y += 8;
         for (String line : report.notes()) {

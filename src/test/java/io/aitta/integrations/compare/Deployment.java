@@ -37,31 +37,24 @@ record Deployment(String name, String settings, Stores stores) {
      * would promise it, but can take until the replica's next periodic acknowledgement, a second later.
      */
     static Deployment redis(Servers servers, Closer clients) throws IOException {
-        String name = "Redis " + version("redis-server");
-        return overRedisPort(name, List.of("appendfsync always"), servers.startRedis(), waitFor(servers, 0), clients);
+        List<String> wait = servers.nodes() == 1 ? List.of() : List.of("WAIT", "1", "0");
+        var store = clients.register(new RedisStore(servers.startRedis(), "0", wait));
+        return new Deployment(
+                "Redis " + version("redis-server"),
+                "`appendfsync always`" + (wait.isEmpty() ? "" : "; `WAIT 1 0` with each write or pipeline"),
+                (partitions, scenario) -> store.sending(scenario.command));
     }
 
     /**
-     * Its WAIT can miss the acknowledgement, and then blocks until the next write (apache/kvrocks#3244). So it has a
-     * timeout, after which the write counts as done.
+     * It does not wait for its replicas. In 2.14, WAIT can miss the acknowledgement and hang (apache/kvrocks#3244), and it
+     * also hung with a timeout.
      */
     static Deployment kvrocks(Servers servers, Closer clients) throws IOException {
-        String name = "Kvrocks " + version("kvrocks");
-        return overRedisPort(name, Servers.KVROCKS_SETTINGS, servers.startKvrocks(), waitFor(servers, 20), clients);
-    }
-
-    /** The command that waits for one replica, if there are any. A timeout of 0 means none. */
-    private static List<String> waitFor(Servers servers, int timeoutMillis) {
-        return servers.nodes() == 1 ? List.of() : List.of("WAIT", "1", Integer.toString(timeoutMillis));
-    }
-
-    private static Deployment overRedisPort(String name, List<String> settings, int port, List<String> wait, Closer clients)
-            throws IOException {
-        var store = clients.register(new RedisStore(port, "0", wait));
-        String waiting = wait.isEmpty() ? "" : "; `" + String.join(" ", wait) + "` with each write or pipeline";
+        var store = clients.register(new RedisStore(servers.startKvrocks(), "0", List.of()));
         return new Deployment(
-                name,
-                "`" + String.join("`, `", settings) + "`" + waiting,
+                "Kvrocks " + version("kvrocks"),
+                "`" + String.join("`, `", Servers.KVROCKS_SETTINGS) + "`"
+                        + (servers.nodes() == 1 ? "" : "; **does not wait for a replica**"),
                 (partitions, scenario) -> store.sending(scenario.command));
     }
 
@@ -79,7 +72,11 @@ record Deployment(String name, String settings, Stores stores) {
         clients.register(unary::close);
         for (int partitions : tables) {
             var request = CreateTableRequest.newBuilder().setName("bench" + partitions);
-            streaming.admin().createTable(request.setPartitions(partitions).setReplicas(servers.nodes()).build());
+            streaming
+                    .admin()
+                    .createTable(request.setPartitions(partitions)
+                            .setReplicas(servers.nodes())
+                            .build());
         }
         var redisStores = new HashMap<String, RedisStore>();
         return new Deployment("Aitta " + version(launcher.toString()), settings, (partitions, scenario) -> {

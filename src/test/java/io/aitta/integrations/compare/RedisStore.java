@@ -1,13 +1,12 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.cli.tools.bench.BenchStore;
-import java.util.concurrent.ThreadLocalRandom;
-import java.io.Closeable;
 import com.google.protobuf.ByteString;
 import io.aitta.cli.node.NodePlan;
+import io.aitta.cli.tools.bench.BenchStore;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
+import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -28,6 +27,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 
 /**
@@ -212,7 +212,8 @@ final class RedisStore implements PlainStore, Closeable {
                             case KEY -> key;
                             case VALUE -> value;
                             case NUMBER ->
-                                ByteString.copyFromUtf8(Integer.toString(ThreadLocalRandom.current().nextInt()));
+                                ByteString.copyFromUtf8(Integer.toString(
+                                        ThreadLocalRandom.current().nextInt()));
                             default -> ByteString.copyFromUtf8(word);
                         });
             }

@@ -1,6 +1,5 @@
 package io.aitta.integrations.compare;
 
-import java.util.Optional;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -15,6 +14,7 @@ import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
@@ -43,9 +43,11 @@ class RedisStoreTest {
 
     @Test
     void anotherCommandWaitsForReplicasTooAndAnEmptyRangeIsAMiss() throws Exception {
-        assertThatThrownBy(() -> exchange(store -> store.sending(Scenario.ZADD.command).set(KEY, KEY), ":1\r\n-ERR no AOF\r\n"))
+        assertThatThrownBy(() ->
+                        exchange(store -> store.sending(Scenario.ZADD.command).set(KEY, KEY), ":1\r\n-ERR no AOF\r\n"))
                 .hasMessageContaining("ERR no AOF");
-        Function<RedisStore, CompletionStage<Boolean>> finds = store -> store.sending(Scenario.LRANGE.command).get(KEY).thenApply(Optional::isPresent);
+        Function<RedisStore, CompletionStage<Boolean>> finds =
+                store -> store.sending(Scenario.LRANGE.command).get(KEY).thenApply(Optional::isPresent);
         assertThat(exchange(finds, "*2\r\n$1\r\na\r\n$1\r\nb\r\n")).isTrue();
         assertThat(exchange(finds, "*0\r\n")).isFalse();
     }

@@ -1,14 +1,14 @@
 package io.aitta.integrations.compare;
 
-import java.net.HttpURLConnection;
-import java.net.Proxy;
-import java.net.URI;
 import io.aitta.Await;
 import io.aitta.cli.QuickstartPorts;
 import io.aitta.cli.node.LocalCluster;
 import io.aitta.cli.node.NodePlan;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.net.Proxy;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -30,7 +30,10 @@ final class Servers implements AutoCloseable {
      * locks the whole server, and a replica otherwise syncs each write by itself.
      */
     static final List<String> KVROCKS_SETTINGS = List.of(
-            "rocksdb.write_options.sync yes", "workers 32", "lua-strict-key-accessing yes", "replication-group-sync yes");
+            "rocksdb.write_options.sync yes",
+            "workers 32",
+            "lua-strict-key-accessing yes",
+            "replication-group-sync yes");
 
     private static final String HOST = NodePlan.HOST;
     private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
@@ -114,7 +117,8 @@ final class Servers implements AutoCloseable {
                 lines.add("slaveof " + HOST + " " + port(0));
             }
             var builder = new ProcessBuilder(command);
-            builder.command().add(Files.write(data.resolve("n" + node + ".conf"), lines).toString());
+            builder.command()
+                    .add(Files.write(data.resolve("n" + node + ".conf"), lines).toString());
             start(builder);
             String ready = node == 0 ? "role:master" : "master_link_status:up";
             int port = port(node);
@@ -155,7 +159,8 @@ final class Servers implements AutoCloseable {
 
     private boolean isAittaReady(int node) {
         try {
-            var url = URI.create("http://" + HOST + ":" + port(node, "http") + "/ready").toURL();
+            var url = URI.create("http://" + HOST + ":" + port(node, "http") + "/ready")
+                    .toURL();
             var connection = (HttpURLConnection) url.openConnection(Proxy.NO_PROXY);
             connection.setReadTimeout((int) Trial.TIMEOUT.toMillis());
             try {
@@ -188,8 +193,7 @@ final class Servers implements AutoCloseable {
 
     /** Fails after {@link #stop}, which deletes the working directory. */
     private synchronized void start(ProcessBuilder process) throws IOException {
-        processes.add(process
-                .directory(data.toFile())
+        processes.add(process.directory(data.toFile())
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
                 .start());

@@ -16,8 +16,8 @@ final class WarmUp {
 
     /** @param perSecond of each load; a cold system may complete nothing */
     void addRound(List<Double> perSecond) {
-        rates.add(geometricMean(
-                perSecond.stream().map(rate -> Math.max(1, rate)).toList()));
+        rates.add(
+                geometricMean(perSecond.stream().map(rate -> Math.max(1, rate)).toList()));
     }
 
     List<Double> rates() {

@@ -154,7 +154,8 @@ class OrderedIndexTest {
 
     private static List<List<Object>> scan(ReplicaStore replica, KeySpan span, int maxRows) {
         try (var view = replica.view()) {
-            return view.scan(Selection.of(span).inKeyOrder(), null, key -> true, maxRows, Integer.MAX_VALUE, false, 50)
+            return view
+                    .scan(Selection.of(span).inKeyOrder(), null, key -> true, maxRows, Integer.MAX_VALUE, false, 50)
                     .rows()
                     .stream()
                     .map(row -> List.<Object>of(

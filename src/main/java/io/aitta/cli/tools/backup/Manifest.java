@@ -90,7 +90,11 @@ public record Manifest(
         /** Returns a copy without the table's value size limit. */
         TableBackup withoutMaxValueBytes() {
             var unlimited = new Options(
-                    options.defaultTimeToLiveMillis(), options.defaultReadConsistency(), 0, options.redisMode(), options.orderedIndex());
+                    options.defaultTimeToLiveMillis(),
+                    options.defaultReadConsistency(),
+                    0,
+                    options.redisMode(),
+                    options.orderedIndex());
             return new TableBackup(name, epoch, sharded, replicas, unlimited, files);
         }
 
@@ -111,13 +115,18 @@ public record Manifest(
      * @param redisMode UNSPECIFIED if it was never set
      */
     public record Options(
-            long defaultTimeToLiveMillis, String defaultReadConsistency, int maxValueBytes, String redisMode, boolean orderedIndex) {
+            long defaultTimeToLiveMillis,
+            String defaultReadConsistency,
+            int maxValueBytes,
+            String redisMode,
+            boolean orderedIndex) {
         static Options of(TableOptions options) {
             return new Options(
                     options.getDefaultTimeToLiveMillis(),
                     ApiEnums.shortName(options.getDefaultReadConsistency()),
                     options.getMaxValueBytes(),
-                    ApiEnums.shortName(options.getRedisMode()), options.getOrderedIndex());
+                    ApiEnums.shortName(options.getRedisMode()),
+                    options.getOrderedIndex());
         }
 
         /** Those that can be altered. */

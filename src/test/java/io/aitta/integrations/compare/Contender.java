@@ -52,10 +52,10 @@ enum Contender {
                 .toList();
     }
 
-    /** Its claim on the time of a run. A JVM needs longer to warm up. */
+    /** Its claim on the time of a run. A JVM needs longer to warm up, and three that share the cores longer still. */
     int weight() {
         int loads = tables().stream().mapToInt(table -> scenarios(table).size()).sum();
-        return loads * (product == Product.AITTA ? 3 : 2);
+        return loads * (this == AITTA_3 ? 4 : product == Product.AITTA ? 3 : 2);
     }
 
     /** Its name in options and files. */

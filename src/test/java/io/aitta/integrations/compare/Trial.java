@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 record Trial(Contender contender, Deployment deployment, Servers servers, int keys, Duration duration) {
     static final int VALUE_BYTES = 100;
     static final Duration TIMEOUT = Duration.ofSeconds(20);
-    private static final Duration FILL_TIMEOUT = Duration.ofMinutes(1);
+    private static final Duration FILL_TIMEOUT = Duration.ofSeconds(100);
 
     /** A round of the warm-up runs each load for this fraction of {@link #duration}. */
     private static final int ROUND_DIVISOR = 5;

@@ -68,6 +68,11 @@ final class TableRules {
         if (create.hasReplicas()) {
             checkReplicas("replicas", create.getReplicas(), 1, "; leave it out for the cluster's default");
         }
+        Validation.rejectField(
+                create.getOptions().getOrderedIndex() && !create.getSinglePartition(),
+                ErrorReason.BAD_OPTION,
+                "options.ordered_index",
+                "it needs a single-partition table, because a split drops the index");
         checkOptions(create.getOptions());
         Validation.rejectIf(
                 topology.table(name).isPresent(),
@@ -114,6 +119,11 @@ final class TableRules {
                 "options",
                 "nothing to alter; give sharded, default_time_to_live_millis, default_read_consistency, redis_mode or"
                         + " max_value_bytes");
+        Validation.rejectField(
+                alter.getOptions().hasOrderedIndex(),
+                ErrorReason.BAD_OPTION,
+                "options.ordered_index",
+                "it is fixed when a table is created; export the keys into a new table");
         checkOptions(alter.getOptions());
         TableInfo table = Validation.table(topology, alter.getName());
         TableInfo altered = table.withOptions(alter.getOptions());

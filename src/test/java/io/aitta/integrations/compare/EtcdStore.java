@@ -18,6 +18,7 @@ import io.etcd.jetcd.api.StatusResponse;
 import io.etcd.jetcd.api.TxnRequest;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import java.io.Closeable;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +29,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /** Drives one member of etcd through its generated gRPC stubs. Reads are linearizable, and a batch is a transaction. */
-final class EtcdStore implements PlainStore {
+final class EtcdStore implements PlainStore, Closeable {
     private final ManagedChannel channel;
     private final KVGrpc.KVFutureStub kv;
 

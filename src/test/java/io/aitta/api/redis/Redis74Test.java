@@ -52,6 +52,15 @@ class Redis74Test extends RedisNodeFixture {
     }
 
     @Test
+    void aKilledClientIsGoneAtOnce() {
+        for (int i = 0; i < 20; i++) {
+            String id = connect().call("CLIENT", "ID").toString();
+            assertThat(client.call("CLIENT", "KILL", "ID", id)).isEqualTo(1L);
+            assertThat(client.call("CLIENT", "KILL", "ID", id)).isEqualTo(0L);
+        }
+    }
+
+    @Test
     void clusterClientsLearnFromTheFlagsHowToFindKeys() {
         var described = (List<?>) client.call("COMMAND", "INFO", "eval", "eval_ro", "zunionstore", "publish");
         assertThat(described.stream().map(command -> ((List<?>) command).get(2).toString()))

@@ -1,6 +1,5 @@
 package io.aitta.kv.redis;
 
-import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Scores;
 import io.aitta.proto.v1.ErrorReason;
@@ -92,7 +91,12 @@ public final class Replies {
     }
 
     public static RedisReply array(RedisReply... elements) {
-        return array().addAllElements(List.of(elements)).build();
+        // For a few elements, addAllElements costs several times as much as this loop.
+        var array = array();
+        for (var element : elements) {
+            array.addElements(element);
+        }
+        return array.build();
     }
 
     static RedisReply firstOrNil(RedisReply array) {
@@ -100,7 +104,11 @@ public final class Replies {
     }
 
     public static RedisReply bulks(List<ByteString> elements) {
-        return array().addAllElements(Lists.transform(elements, Replies::bulk)).build();
+        var array = array();
+        for (var element : elements) {
+            array.addElements(bulk(element));
+        }
+        return array.build();
     }
 
     public static RedisReply.Builder set() {

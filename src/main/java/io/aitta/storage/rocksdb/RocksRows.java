@@ -1,11 +1,16 @@
 package io.aitta.storage.rocksdb;
 
 import io.aitta.kv.RowReader;
+import java.util.Arrays;
 import java.util.function.BiPredicate;
 import org.rocksdb.ReadOptions;
+import org.rocksdb.RocksIterator;
 
 /** Reads the rows of one data id. Must only be used while the read options are open. */
 class RocksRows implements RowReader {
+
+    /** Small keys and rows pass through a buffer, because allocating an array in native code costs more than a copy. */
+    private static final int BUFFER_BYTES = 512;
 
     private final Engine engine;
     private final ReadOptions options;
@@ -24,12 +29,25 @@ class RocksRows implements RowReader {
 
     @Override
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
-        Engine.Visitor withoutPrefix = row -> visitor.test(RowKeys.withoutDataId(row.key()), row.value());
+        byte[] buffer = new byte[BUFFER_BYTES];
+        Engine.Visitor withoutPrefix = row -> visitor.test(key(row, buffer), value(row, buffer));
         return engine.guard()
                 .inside(
                         "read rows",
                         () -> engine.visit(
                                 options, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, withoutPrefix));
+    }
+
+    private static byte[] key(RocksIterator row, byte[] buffer) {
+        int length = row.key(buffer);
+        return length <= buffer.length
+                ? Arrays.copyOfRange(buffer, RowKeys.DATA_ID_BYTES, length)
+                : RowKeys.withoutDataId(row.key());
+    }
+
+    private static byte[] value(RocksIterator row, byte[] buffer) {
+        int length = row.value(buffer);
+        return length <= buffer.length ? Arrays.copyOf(buffer, length) : row.value();
     }
 
     @Override

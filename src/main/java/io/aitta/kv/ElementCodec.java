@@ -162,7 +162,7 @@ public final class ElementCodec {
         return switch (type) {
             case VALUE_TYPE_LIST -> new ListValue(rows).from(ListValue.End.LEFT).from();
             case VALUE_TYPE_SET -> SetValue.MEMBER;
-            case VALUE_TYPE_SORTED_SET -> SortedSetValue.ALL.to();
+            case VALUE_TYPE_SORTED_SET -> SortedSetValue.MEMBER;
             default -> ByteString.EMPTY;
         };
     }

@@ -26,7 +26,8 @@ import java.util.function.BiPredicate;
  * part of the gRPC API, and neither have strings, whose successors overwrite the same names.
  */
 public final class Elements {
-    public static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
+    /** By unsigned bytes. Protobuf's comparator does the same with iterators, which took a fifth of SMEMBERS. */
+    public static final Comparator<ByteString> ORDER = Elements::compare;
 
     private static final int GENERATION_BYTES = Short.BYTES;
 
@@ -131,6 +132,16 @@ public final class Elements {
                     && !keys.shouldYield());
         }
         return names.size() == header.getFields() ? names : null;
+    }
+
+    private static int compare(ByteString one, ByteString other) {
+        for (int i = 0, length = Math.min(one.size(), other.size()); i < length; i++) {
+            int order = Byte.compareUnsigned(one.byteAt(i), other.byteAt(i));
+            if (order != 0) {
+                return order;
+            }
+        }
+        return Integer.compare(one.size(), other.size());
     }
 
     /** The first possible name after this one. */
@@ -273,6 +284,12 @@ public final class Elements {
     void hold(long totalBytes, int bytes) {
         keys.rows().requireWritable(totalBytes);
         keys.hold(bytes);
+    }
+
+    /** Whether optional work may read another row of any size, without reaching the operation's read limit. */
+    boolean mayReadMore() {
+        // After a clear, all rows are among the buffered writes.
+        return isCleared || keys.rows().hasReadLessThanHalf();
     }
 
     /** Deletes the {@code count} rows from {@code from} to {@code to} (exclusive), at a cost that is bounded. */

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 
 /**
  * The list type. An item's row is named by its position, and the metadata has the positions of both ends, so a queue
@@ -71,8 +72,9 @@ public final class ListValue {
         return count == 0 ? Window.EMPTY : from(End.LEFT).beginningAt(nameAt(first), count);
     }
 
-    public void visit(Window window, Window.Visitor<ByteString> visitor) {
-        window.visit(rows::visit, (name, item) -> item, visitor);
+    /** @param visitor returns whether to continue */
+    public void visit(Window window, Predicate<ByteString> visitor) {
+        window.visit(rows::visit, (name, item) -> visitor.test(item));
     }
 
     public void set(long index, ByteString item) {
@@ -165,9 +167,9 @@ public final class ListValue {
         var moved = new ArrayList<Map.Entry<ByteString, ByteString>>();
         long[] bytes = {0};
         if (count <= MAX_MOVED_ITEMS) {
-            from(end).limited(0, count).visit(rows::visit, Map::entry, (row, rest) -> {
-                bytes[0] += row.getValue().size();
-                return bytes[0] <= MAX_MOVED_BYTES && moved.add(row);
+            from(end).limited(0, count).visit(rows::visit, (name, item) -> {
+                bytes[0] += item.size();
+                return bytes[0] <= MAX_MOVED_BYTES && moved.add(Map.entry(name, item));
             });
         }
         if (moved.size() < count) {

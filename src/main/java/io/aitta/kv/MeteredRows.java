@@ -150,6 +150,11 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
                 && usedNanos() < Math.min(nanosLeft(), OPTIONAL_WORK_NANOS);
     }
 
+    /** Whether the current operation has used less than half of its read limit. */
+    boolean hasReadLessThanHalf() {
+        return readBytes - readBytesAtSavepoint < Math.max(MIN_READ_BYTES, maxBytes) / 2;
+    }
+
     private long usedNanos() {
         return busyNanos - busyNanosAtSavepoint;
     }

@@ -9,30 +9,26 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
-import java.util.random.RandomGenerator;
 
 /**
- * The sorted set type. Its metadata is the {@link Extents} of its index. Ranks are not stored: they are counted.
+ * The sorted set type. Its metadata is the summary of its {@link RankTree}, if it has one, and the {@link Extents} of its
+ * index.
  *
  * <pre>
  *   'i' score member     empty: the index
- *   'm' hash member      the score. The hash serves as the cursor of a scan, and for finding a random member
+ *   'j' id               a node of the rank tree
+ *   'm' hash member      the score. The hash serves as the cursor of a scan
  * </pre>
  */
 public final class SortedSetValue {
     private static final ByteString INDEX = ByteString.copyFromUtf8("i");
-    private static final ByteString MEMBER = ByteString.copyFromUtf8("m");
+    static final ByteString MEMBER = ByteString.copyFromUtf8("m");
     private static final int HASH_BYTES = Integer.BYTES;
-
-    /** A random member is chosen among this many neighbors, which evens out the gaps between hashes, as in Redis. */
-    private static final int RANDOM_CANDIDATES = 32;
-
-    private static final int RANK_STRIDE = 100;
 
     /** The index rows of more members are deleted as a range, which halves the size of the change. */
     private static final int MANY = 2 * Elements.FEW_ROWS;
 
-    public static final Window ALL = Window.between(INDEX, MEMBER);
+    public static final Window ALL = Window.between(INDEX, RankTree.NODE);
 
     public record Entry(ByteString member, double score) {
         public static final Comparator<Entry> ORDER = Comparator.<Entry>comparingDouble(entry -> entry.score + 0.0)
@@ -54,25 +50,41 @@ public final class SortedSetValue {
 
     private final Elements rows;
     private final Extents index;
+    private final RankTree ranks;
 
     public SortedSetValue(Elements rows) {
+        this(rows, RankTree.Shape.DEFAULT);
+    }
+
+    SortedSetValue(Elements rows, RankTree.Shape shape) {
         this.rows = rows;
-        index = new Extents(rows, rows.metadata(), (low, high) -> {
+        var tree = RankTree.Summary.of(rows.metadata());
+        index = new Extents(rows, rows.metadata().substring(tree.bytes()), (low, high) -> {
             double distance = Scores.decode(high, 1) - Scores.decode(low, 1);
             return Double.isNaN(distance) ? 0 : distance;
         });
+        ranks = new RankTree(rows, index::visit, ALL, size(rows.size(), rows.metadata()), tree, shape);
     }
 
     /** See {@link Elements#save}. */
     public void save(String event) {
-        if (size() > 0) {
-            rows.setMetadata(index.shrink());
-        }
+        // The extents come first, because their reads are not optional.
+        var extents = size() > 0 ? index.shrink() : ByteString.EMPTY;
+        rows.setMetadata(ranks.save().encode().concat(extents));
         rows.save(event);
     }
 
     public long size() {
-        return rows.size() / 2;
+        return ranks.size();
+    }
+
+    /** The number of members of a set with so many rows. */
+    static long size(long rows, ByteString metadata) {
+        return (rows - RankTree.Summary.of(metadata).nodes()) / 2;
+    }
+
+    RankTree ranks() {
+        return ranks;
     }
 
     public Optional<Double> score(ByteString member) {
@@ -106,7 +118,7 @@ public final class SortedSetValue {
     /** Redis does not define such ranges for unequal scores, but they work there if both orders agree. */
     private ByteString firstNotBefore(ByteString member) {
         var found = new ArrayList<Entry>(1);
-        visit(ALL, (entry, rest) -> Elements.ORDER.compare(entry.member(), member) < 0 || !found.add(entry));
+        visit(ALL, entry -> Elements.ORDER.compare(entry.member(), member) < 0 || !found.add(entry));
         return found.isEmpty() ? ALL.to() : found.get(0).indexName();
     }
 
@@ -115,20 +127,22 @@ public final class SortedSetValue {
         var all = ALL.directed(reverse);
         return first <= size() / 2 || count == 0
                 ? all.limited(first, count)
-                : all.beginningAt(all.nameAt(index::visit, first, size()), count);
+                : all.beginningAt(ranks.nameAt(reverse ? size() - 1 - first : first), count);
     }
 
-    public void visit(Window window, Window.Visitor<Entry> visitor) {
-        window.visit(index::visit, (name, empty) -> Entry.ofIndex(name), visitor);
+    /** @param rank must exist */
+    public Entry get(long rank) {
+        return Entry.ofIndex(ranks.nameAt(rank));
     }
 
+    /** @param visitor returns whether to continue */
+    public void visit(Window window, Predicate<Entry> visitor) {
+        ranks.seek(window).visit(index::visit, (name, empty) -> visitor.test(Entry.ofIndex(name)));
+    }
+
+    /** The number of members between the bounds of a window, whatever its offset and limit. */
     public long count(Window window) {
-        if (size() > Elements.FEW_ROWS && coversAll(window)) {
-            return size();
-        }
-        long[] count = {0};
-        window.visit(index::visit, (name, empty) -> name, (name, rest) -> ++count[0] > 0);
-        return count[0];
+        return ranks.count(window.from(), window.to());
     }
 
     private boolean coversAll(Window window) {
@@ -138,23 +152,10 @@ public final class SortedSetValue {
                 && Elements.ORDER.compare(window.from(), ALL.nameAt(index::visit, 0, size())) <= 0;
     }
 
-    /** Counts the members on both sides in turns, until one side ends. */
+    /** @param entry must exist */
     public long rank(Entry entry, boolean reverse) {
-        var name = entry.indexName();
-        Window[] sides = {Window.between(ALL.from(), name), Window.between(Elements.after(name), ALL.to())};
-        int wanted = reverse ? 1 : 0;
-        for (long turn = 0; ; turn++) {
-            int side = (int) ((wanted + turn) % 2);
-            var window = sides[side];
-            visit(window.limited(RANK_STRIDE, 1), (next, rest) -> {
-                sides[side] = rest;
-                return false;
-            });
-            if (sides[side] == window) {
-                long count = turn / 2 * RANK_STRIDE + count(window.limited(0, RANK_STRIDE));
-                return side == wanted ? count : size() - 1 - count;
-            }
-        }
+        long rank = ranks.rank(entry.indexName());
+        return reverse ? size() - 1 - rank : rank;
     }
 
     /** Visits members in the order of their {@link Entry#hash hashes}. Returns whether the visitor stopped. */
@@ -166,29 +167,22 @@ public final class SortedSetValue {
                 (name, score) -> visitor.test(new Entry(name.substring(1 + HASH_BYTES), Scores.decode(score, 0))));
     }
 
-    /** A member of a large set, with nearly equal chances for all. */
-    public Entry any(RandomGenerator random) {
-        int[] skipped = {random.nextInt(RANDOM_CANDIDATES)};
-        var found = new ArrayList<Entry>(1);
-        Predicate<Entry> chooser = entry -> skipped[0]-- > 0 || !found.add(entry);
-        if (!visitByHash(Integer.toUnsignedLong(random.nextInt()), chooser)) {
-            visitByHash(0, chooser);
-        }
-        return found.get(0);
-    }
-
     // ---- writing ------------------------------------------------------------------------------------------------
 
     /** Adds a member that is known to be new. */
     public void insert(Entry entry) {
         rows.insert(memberName(entry.member()), Scores.encode(entry.score()));
-        index.insert(entry.indexName());
+        var name = entry.indexName();
+        index.insert(name);
+        ranks.add(name, 1);
     }
 
     /** Removes a member that is known to exist with this score. */
     public void remove(Entry entry) {
         rows.remove(memberName(entry.member()));
-        index.remove(entry.indexName());
+        var name = entry.indexName();
+        index.remove(name);
+        ranks.add(name, -1);
     }
 
     /** Returns whether the member existed. */
@@ -203,6 +197,7 @@ public final class SortedSetValue {
         long before = size();
         if (before > Elements.FEW_ROWS && coversAll(window)) {
             rows.clear();
+            ranks.clear();
         } else {
             take(window);
         }
@@ -213,14 +208,17 @@ public final class SortedSetValue {
     public List<Entry> take(Window window) {
         var entries = new ArrayList<Entry>();
         long[] bytes = {0};
-        visit(window, (entry, rest) -> {
+        visit(window, entry -> {
             int size = MeteredRows.ROW_OVERHEAD + entry.member().size();
             bytes[0] += size;
             rows.hold(bytes[0], size);
             return entries.add(entry);
         });
         if (entries.size() > MANY) {
-            entries.forEach(entry -> rows.remove(memberName(entry.member())));
+            for (var entry : entries) {
+                rows.remove(memberName(entry.member()));
+                ranks.add(entry.indexName(), -1);
+            }
             index.removeConsecutive(
                     Lists.transform(window.reverse() ? Lists.reverse(entries) : entries, Entry::indexName));
         } else {
@@ -229,7 +227,7 @@ public final class SortedSetValue {
         return entries;
     }
 
-    /** The member that a row stands for; empty for a row of the index. */
+    /** The member that a row stands for; empty for a row of the index or the tree. */
     static Optional<ByteString> memberOf(ByteString name) {
         return name.startsWith(MEMBER) && name.size() > HASH_BYTES
                 ? Optional.of(name.substring(1 + HASH_BYTES))

@@ -41,14 +41,16 @@ public final class ValueTypes {
      */
     public static long length(Value header) {
         return switch (header.type()) {
-            case VALUE_TYPE_SET, VALUE_TYPE_SORTED_SET -> header.fields() / 2;
+            case VALUE_TYPE_SET -> header.fields() / 2;
+            case VALUE_TYPE_SORTED_SET -> SortedSetValue.size(header.fields(), metadata(header));
             case VALUE_TYPE_HASH ->
-                HashValue.Summary.of(header.type(), ByteString.copyFrom(header.bytes()))
-                        .fields(header.fields());
-            case VALUE_TYPE_STREAM ->
-                StreamElements.length(
-                        ElementCodec.withoutGeneration(header.type(), ByteString.copyFrom(header.bytes())));
+                HashValue.Summary.of(header.type(), metadata(header)).fields(header.fields());
+            case VALUE_TYPE_STREAM -> StreamElements.length(metadata(header));
             default -> header.fields();
         };
+    }
+
+    private static ByteString metadata(Value header) {
+        return ElementCodec.withoutGeneration(header.type(), ByteString.copyFrom(header.bytes()));
     }
 }

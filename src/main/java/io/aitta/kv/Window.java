@@ -2,7 +2,6 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
-import java.util.function.BiFunction;
 import java.util.function.BiPredicate;
 
 /**
@@ -17,13 +16,6 @@ public record Window(ByteString from, ByteString to, boolean reverse, long offse
     @FunctionalInterface
     interface Rows {
         void visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor);
-    }
-
-    /** Receives an element, and returns whether to continue. */
-    @FunctionalInterface
-    public interface Visitor<T> {
-        /** @param rest the window that begins with this element */
-        boolean visit(T element, Window rest);
     }
 
     static Window between(ByteString from, ByteString to) {
@@ -42,16 +34,15 @@ public record Window(ByteString from, ByteString to, boolean reverse, long offse
         return new Window(reverse ? from : name, reverse ? Elements.after(name) : to, reverse, 0, count);
     }
 
-    /** @param decoder makes an element from a row's name and value */
-    <T> void visit(Rows rows, BiFunction<ByteString, ByteString, T> decoder, Visitor<T> visitor) {
+    /** @param visitor gets name and value, and returns whether to continue */
+    void visit(Rows rows, BiPredicate<ByteString, ByteString> visitor) {
         if (limit == 0) {
             return;
         }
         long[] next = {-offset};
         rows.visit(from, to, reverse, (name, value) -> {
             long index = next[0]++;
-            return index < 0
-                    || visitor.visit(decoder.apply(name, value), beginningAt(name, limit - index)) && index + 1 < limit;
+            return index < 0 || visitor.test(name, value) && index + 1 < limit;
         });
     }
 
@@ -61,7 +52,7 @@ public record Window(ByteString from, ByteString to, boolean reverse, long offse
         var found = new ArrayList<ByteString>(1);
         directed(reverse ^ fromEnd < index)
                 .limited(Math.min(index, fromEnd), 1)
-                .visit(rows, (name, value) -> name, (name, rest) -> found.add(name));
+                .visit(rows, (name, value) -> found.add(name));
         return found.get(0);
     }
 }

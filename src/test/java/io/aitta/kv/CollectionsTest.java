@@ -127,7 +127,9 @@ class CollectionsTest {
     void aLargeRangeOfASortedSetIsRemovedFromItsIndexAtOnce() {
         fill("zadd k", "# #", 600);
         assertThat(redis.list("zpopmax k 300")).hasSize(600);
-        assertThat(redis.state.changes.get(0).getFieldsList()).hasSize(300);
+        assertThat(redis.state.changes.get(0).getFieldsList())
+                .as("the members and the root of the rank tree")
+                .hasSize(301);
         assertThat(redis.list("zrange k -1 -1")).containsExactly("299");
         assertThat(redis.state.fields()).hasSize(1);
         for (long rank : List.of(0, 100, 101, 198, 199, 299)) {

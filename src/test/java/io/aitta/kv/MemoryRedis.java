@@ -23,6 +23,8 @@ final class MemoryRedis {
 
     int maxReplyBytes = SizeLimits.DEFAULT_REQUEST;
 
+    int maxWriteBytes = Commands.MAX_BYTES;
+
     long nowMillis = 1;
 
     private int seed;
@@ -39,8 +41,9 @@ final class MemoryRedis {
         if (DataCommands.find(command).isRead()) {
             return plain(read(command));
         }
-        var outcome = state.apply(nowMillis, Commands.write(Commands.request(command)))
-                .get(0);
+        var request = Commands.request(command).toBuilder();
+        request.getTableBuilder().setMaxRequestBytes(maxWriteBytes);
+        var outcome = state.apply(nowMillis, Commands.write(request.build())).get(0);
         return outcome.hasRejected() ? "-ERR " + outcome.getRejected().getMessage() : plain(outcome.getRedis());
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
+import io.aitta.common.SizeLimits;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -101,6 +102,33 @@ class RedisDifferentialTest {
                 <zunion|zinter> 2 $k $k <|weights 2 1> <|aggregate min|aggregate max> withscores
                 <zunionstore $k|zinterstore $k|zdiffstore $k|zdiff|zintercard> 2 $k $k
                 """);
+    }
+
+    /** The sets are large enough for a {@link RankTree} of two levels. */
+    @Test
+    void ranksInLargeSortedSets() {
+        compare(
+                """
+                <zadd $k $Z|zadd $k $s $m $s $m|zincrby $k $s $m|zrem $k $m $m|zpopmin $k $c$c|zpopmax $k $c$c>
+                <zrank|zrevrank> $k $m
+                <zcount $k $s $s|zcount $k ($s +inf|zcard $k>
+                <zrange|zrevrange> $k $n withscores
+                <zrangebyscore|zrevrangebyscore> $k <|(>$s <|(>$s limit <$i|$c$c$c> $c
+                <zremrangebyrank $k $n|zrangestore $k $k $i -1|zunionstore $k 2 $k $k|copy $k $k replace|zadd $k $Z>
+                """,
+                List.of(300, 5_000));
+    }
+
+    @Test
+    void lexicographicalRanksInLargeSortedSets() {
+        compare(
+                """
+                <zadd $k $E|zadd $k 0 $m|zrem $k $m $m|zremrangebyrank $k $n>
+                <zrank|zrevrank> $k $m
+                zlexcount $k <-|[$m|($m> <+|[$m|($m>
+                <zrangebylex|zrevrangebylex> $k <-|+|[$m|($m> <-|+|[$m|($m> limit <$i|$c$c$c> $c
+                """,
+                List.of(300, 5_000));
     }
 
     @Test
@@ -213,13 +241,23 @@ class RedisDifferentialTest {
     }
 
     private void compare(String grammar) {
+        compare(grammar, List.of(4, 30, 500), SEEDS);
+    }
+
+    /** For large collections, which get fewer seeds. */
+    private void compare(String grammar, List<Integer> scales) {
+        compare(grammar, scales, Math.max(scales.size(), SEEDS / 6));
+    }
+
+    private void compare(String grammar, List<Integer> scales, int seeds) {
         var templates = grammar.lines().toList();
-        for (int seed = 0; seed < SEEDS; seed++) {
+        for (int seed = 0; seed < seeds; seed++) {
             random = new Random(seed);
-            scale = List.of(4, 30, 500).get(seed % 3);
+            scale = scales.get(seed % scales.size());
             memberPrefix = seed % 4 == 3 ? "long".repeat(10) : "";
             redis.call("flushall");
             var aitta = new MemoryRedis();
+            aitta.maxWriteBytes = SizeLimits.DEFAULT_REQUEST;
             for (int i = 0; i < COMMANDS; i++) {
                 String line = expand(templates.get(random.nextInt(templates.size())));
                 assertThat(normalized(line, aitta.call(line)))
@@ -228,6 +266,7 @@ class RedisDifferentialTest {
             }
             assertThat(aitta.state.values().keySet())
                     .containsAll(aitta.state.fields().keySet());
+            RankTreeTest.checkAll(aitta.state);
         }
     }
 
@@ -246,7 +285,8 @@ class RedisDifferentialTest {
     }
 
     /**
-     * A key, member, index, small count or score; or many members, without or with scores; or for strings a bit,
+     * A key, member, index, small count, score or short range of indexes; or many members, without scores, with random
+     * or with equal ones; or for strings a bit,
      * an offset in bytes or bits near the border of a chunk, and a value that is short or ends near a border.
      */
     private String word(String variable) {
@@ -258,6 +298,11 @@ class RedisDifferentialTest {
             case "s" -> random.nextInt(8) == 0 ? expand("<-|+>inf") : "" + random.nextInt(-scale, scale) / 2.0;
             case "M" -> expand("$m ".repeat(random.nextInt(1, scale)));
             case "Z" -> expand("$s $m ".repeat(random.nextInt(1, scale)));
+            case "E" -> expand("0 $m ".repeat(random.nextInt(1, scale)));
+            case "n" -> {
+                int first = random.nextInt(-scale, scale);
+                yield first + " " + (first + random.nextInt(random.nextInt(8) == 0 ? 400 : 4));
+            }
             case "g" -> random.nextDouble(-180, 180) * 4 / scale + " " + random.nextDouble(-85, 85) * 4 / scale;
             case "r" -> "" + random.nextInt(60_000 / scale);
             case "t" -> "" + random.nextInt(2);

@@ -67,7 +67,7 @@ final class ElementScan {
     private RedisReply sortedSet(KeySpace keys) throws Rejected {
         var set = SortedSetCommands.open(call, keys, 1);
         if (cursor == 0 && set.size() <= SMALL) {
-            set.visit(SortedSetValue.ALL, (entry, rest) -> add(keys, entry) && !isFull(set.size()));
+            set.visit(SortedSetValue.ALL, entry -> add(keys, entry) && !isFull(set.size()));
             if (visited == set.size()) {
                 return reply(0);
             }

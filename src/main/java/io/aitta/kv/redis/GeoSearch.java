@@ -187,7 +187,7 @@ final class GeoSearch implements Action {
         var matches = new ArrayList<Match>();
         for (var cell :
                 center.cellsAround(halfWidth, halfHeight, isBox() ? Math.hypot(halfWidth, halfHeight) : halfWidth)) {
-            set.visit(SortedSetValue.byScore(cell.firstScore(), false, cell.endScore(), true), (entry, rest) -> {
+            set.visit(SortedSetValue.byScore(cell.firstScore(), false, cell.endScore(), true), entry -> {
                 var at = GeoPoint.ofScore(entry.score());
                 var bend = new GeoPoint(center.longitude(), at.latitude());
                 if (isBox()

@@ -94,7 +94,7 @@ final class ListCommands {
             var items = new Aggregate(call, Replies.array());
             list.visit(
                     list.range(ranks.first(list.size()), ranks.count(list.size())),
-                    (item, rest) -> items.add(Replies.bulk(item)));
+                    item -> items.add(Replies.bulk(item)));
             return items.build();
         };
     }
@@ -131,9 +131,10 @@ final class ListCommands {
             var window = list.from(rank > 0 ? LEFT : RIGHT).limited(0, maxLength == 0 ? list.size() : maxLength);
             var found = Replies.array();
             long[] matches = {0};
-            list.visit(window, (item, rest) -> {
+            long[] visited = {0};
+            list.visit(window, item -> {
+                long seen = visited[0]++;
                 if (item.equals(call.bytes(2)) && ++matches[0] >= Math.abs(rank)) {
-                    long seen = window.limit() - rest.limit();
                     call.hold(ByteString.EMPTY);
                     found.addElements(Replies.integer(rank > 0 ? seen : list.size() - 1 - seen));
                 }
@@ -201,7 +202,7 @@ final class ListCommands {
 
     private static RedisReply take(Invocation call, ListValue list, End end, long count) {
         var items = new ArrayList<ByteString>();
-        list.visit(list.from(end).limited(0, count), (item, rest) -> items.add(call.hold(item)));
+        list.visit(list.from(end).limited(0, count), item -> items.add(call.hold(item)));
         list.drop(end, items.size());
         list.save(event(end, "pop"));
         return Replies.bulks(items);

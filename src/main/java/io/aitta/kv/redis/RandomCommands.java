@@ -11,7 +11,6 @@ import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -27,8 +26,8 @@ final class RandomCommands {
     /** Elements that may repeat are drawn in batches of this size. */
     private static final int BATCH = 8192;
 
-    /** Walking a sorted set is exactly uniform, and is preferred unless it takes more steps for each result. */
-    private static final int MAX_STEPS = 256;
+    /** Finding a member of a sorted set by its rank costs about as much as walking over this many. */
+    private static final int STEPS_PER_RANK = 64;
 
     /**
      * @param fetch returns the reply's elements for each of the ranks, in their order
@@ -139,20 +138,20 @@ final class RandomCommands {
     private static Population sortedSet(Invocation call, KeySpace keys, boolean withScores) throws Rejected {
         var set = SortedSetCommands.open(call, keys, 1);
         Function<SortedSet<Long>, List<RedisReply[]>> fetch = ranks -> {
-            var found = new LinkedHashMap<Entry, RedisReply[]>();
-            Consumer<Entry> add = entry -> found.put(entry, held(call, SortedSetCommands.elements(entry, withScores)));
-            if (set.size() / MAX_STEPS < ranks.size()) {
-                set.visit(SortedSetValue.ALL, (entry, rest) -> {
-                    if (ranks.contains(SortedSetValue.ALL.limit() - rest.limit())) {
+            var found = new ArrayList<RedisReply[]>();
+            Consumer<Entry> add = entry -> found.add(held(call, SortedSetCommands.elements(entry, withScores)));
+            if (set.size() / STEPS_PER_RANK >= ranks.size()) {
+                ranks.forEach(rank -> add.accept(set.get(rank)));
+            } else {
+                long[] rank = {0};
+                set.visit(SortedSetValue.ALL, entry -> {
+                    if (ranks.contains(rank[0]++)) {
                         add.accept(entry);
                     }
                     return found.size() < ranks.size();
                 });
             }
-            while (found.size() < ranks.size()) {
-                add.accept(set.any(keys.random()));
-            }
-            return new ArrayList<>(found.values());
+            return found;
         };
         return new Population(
                 set.size(), fetch, same -> SortedSetRanges.reply(call, set, SortedSetValue.ALL, withScores));

@@ -134,11 +134,10 @@ final class SortCommand implements Action {
         switch (keys.get(call.bytes(1)).map(ValueTypes::of).orElse(ValueType.VALUE_TYPE_LIST)) {
             case VALUE_TYPE_SET -> SetCommands.open(call, keys, 1).visit(ByteString.EMPTY, add);
             case VALUE_TYPE_SORTED_SET ->
-                SortedSetCommands.open(call, keys, 1)
-                        .visit(SortedSetValue.ALL, (entry, rest) -> add.test(entry.member()));
+                SortedSetCommands.open(call, keys, 1).visit(SortedSetValue.ALL, entry -> add.test(entry.member()));
             default -> {
                 var list = ListCommands.open(call, keys, 1);
-                list.visit(list.from(ListValue.End.LEFT), (item, rest) -> add.test(item));
+                list.visit(list.from(ListValue.End.LEFT), add);
             }
         }
         return elements;

@@ -149,11 +149,7 @@ final class SortedSetAlgebra implements Action {
                     visitor -> set.visit(ByteString.EMPTY, member -> visitor.test(new Entry(member, 1))));
         }
         var set = SortedSetCommands.open(call, keys, position);
-        return new Operand(
-                set.size(),
-                weight,
-                set::score,
-                visitor -> set.visit(SortedSetValue.ALL, (entry, rest) -> visitor.test(entry)));
+        return new Operand(set.size(), weight, set::score, visitor -> set.visit(SortedSetValue.ALL, visitor));
     }
 
     private Map<ByteString, Double> combine(List<Operand> operands) {

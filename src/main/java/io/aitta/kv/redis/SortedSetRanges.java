@@ -77,7 +77,7 @@ final class SortedSetRanges {
 
     static RedisReply reply(Invocation call, SortedSetValue set, Window window, boolean withScores) {
         var members = new Aggregate(call, withScores ? Replies.pairs() : Replies.array());
-        set.visit(window, (entry, rest) -> members.add(elements(entry, withScores)));
+        set.visit(window, entry -> members.add(elements(entry, withScores)));
         return members.build();
     }
 
@@ -89,7 +89,7 @@ final class SortedSetRanges {
         return keys -> {
             var source = open(call, keys, 2);
             var result = new SortedSetValue(call.replace(keys, 1, ValueType.VALUE_TYPE_SORTED_SET));
-            source.visit(query.in(source), (entry, rest) -> {
+            source.visit(query.in(source), entry -> {
                 result.insert(entry);
                 return true;
             });

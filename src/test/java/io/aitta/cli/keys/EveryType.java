@@ -90,7 +90,11 @@ public record EveryType(Jedis jedis) implements AutoCloseable {
             case "hash" -> new TreeMap<>(jedis.hgetAll(key));
             case "set" -> new TreeSet<>(jedis.smembers(key));
             case "list" -> run("LRANGE " + key + " 0 -1");
-            case "zset" -> run("ZRANGE " + key + " 0 -1 WITHSCORES");
+            case "zset" ->
+                List.of(
+                        run("ZRANGE " + key + " 0 -1 WITHSCORES"),
+                        run("ZRANGE " + key + " 700 701"),
+                        run("ZCOUNT " + key + " 300 1200"));
             case "stream" -> stream(key);
             default -> run("GET " + key);
         };

@@ -70,6 +70,7 @@ class CollectionCostTest {
             priorities          | zadd q 2e9 a 2e9 b 2e9 c 2e9 d 2e9 e | zadd q 100# h# 200# l#; zpopmin q; zpopmin q
             capped stream       | del q                      | xadd q maxlen 10 # f v; xrange q - +; xrevrange q + -
             acknowledged stream | xgroup create q g 0 mkstream | xadd q # f v; xreadgroup group g a streams q >; xautoclaim q g b 0 0; xpending q g; xack q g #; xdel q #
+            ranks in a backlog  | zadd q 0 stuck             | zadd q # # # a#; zremrangebyrank q 1 -201; zrank q #
             stuck lease         | zadd q 0 stuck             | zadd q # #; zremrangebyscore q 1 (#; zrange q 0 -1
             """)
     void aQueueDoesNotSlowDown(String name, String setUp, String round) {
@@ -90,6 +91,8 @@ class CollectionCostTest {
             rpush | #   | lindex q 5000; lset q 5000 x; lrange q 5000 5009; rpop q 9; lrem q 1 5; ltrim q 999 -999
             sadd  | #   | spop q; srandmember q 9; sadd few 1 2; sinter q few; sdiff few q; sscan q 5000
             zadd  | # # | zadd q 5 x; zrange q -9 -1; zrangebyscore q 5000 inf limit 0 9; zrandmember q; zcount q 0 inf
+            zadd  | # # | zrank q 5000; zrevrank q 4000; zcount q 2000 7000; zrange q 5000 5009; zremrangebyrank q 4000 4009; zrevrangebyscore q 9000 0 limit 4000 9
+            zadd  | 0 # | zrank q 5000; zlexcount q [2 [7; zrangebylex q [2 + limit 4000 9
             """)
     void aCommandOnALargeCollectionCostsWhatItTouches(String add, String element, String commands) {
         for (int from = 0; from < ELEMENTS; from += 1000) {

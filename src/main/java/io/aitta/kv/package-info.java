@@ -13,6 +13,7 @@
  * {@code StreamValue}) is an encoding over {@code Elements}, which turns a command's writes into one generic change. So
  * replication, snapshots and splits know no types. Queues leave tombstones, which iterators would step over: the header
  * says where the live rows are ({@code Extents}), and a key that is created again gets a new prefix for its rows.
+ * A large sorted set also counts the members of its ranges, so that ranks take logarithmic time ({@code RankTree}).
  *
  * <p>A string above 16 KiB is stored the same way, as a header and {@code Chunks} of 8 KiB, so a command logs only the
  * chunks that it touches ({@code StringValue}). Setting all of it logs the value, which watchers get and

@@ -1,13 +1,11 @@
 package io.aitta.cli.tools.backup;
 
-import io.aitta.common.ApiEnums;
+import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupPosition;
-import io.aitta.proto.v1.ReadConsistency;
-import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import java.util.List;
@@ -60,10 +58,11 @@ public record Manifest(
      * A table in a backup.
      *
      * @param epoch the epoch in which the table was created
+     * @param options all are set, so that they replace all those of an existing table
      * @param files one for each partition, by their ids. Each slot is in one of them
      */
     public record TableBackup(
-            String name, long epoch, boolean sharded, int replicas, Options options, List<PartitionFile> files) {
+            String name, long epoch, boolean sharded, int replicas, TableOptions options, List<PartitionFile> files) {
         public TableBackup {
             files = List.copyOf(files);
         }
@@ -74,8 +73,18 @@ public record Manifest(
                     table.getCreatedEpoch(),
                     table.getSharded(),
                     table.getReplicas(),
-                    Options.of(table.getOptions()),
+                    withDefaults(table.getOptions()),
                     files);
+        }
+
+        /** An option that was never set means zero, empty, or the first constant after UNSPECIFIED. */
+        private static TableOptions withDefaults(TableOptions options) {
+            var all = TableOptions.newBuilder();
+            for (var field : TableOptions.getDescriptor().getFields()) {
+                boolean isEnum = field.getType() == FieldDescriptor.Type.ENUM;
+                all.setField(field, isEnum ? field.getEnumType().findValueByNumber(1) : all.getField(field));
+            }
+            return all.mergeFrom(options).build();
         }
 
         public int partitions() {
@@ -89,8 +98,7 @@ public record Manifest(
 
         /** Returns a copy without the table's value size limit. */
         TableBackup withoutMaxValueBytes() {
-            var unlimited = new Options(
-                    options.defaultTimeToLiveMillis(), options.defaultReadConsistency(), 0, options.redisMode());
+            var unlimited = options.toBuilder().setMaxValueBytes(0).build();
             return new TableBackup(name, epoch, sharded, replicas, unlimited, files);
         }
 
@@ -100,36 +108,6 @@ public record Manifest(
 
         public long events() {
             return files.stream().mapToLong(PartitionFile::events).sum();
-        }
-    }
-
-    /**
-     * A table's options.
-     *
-     * @param defaultTimeToLiveMillis 0 if values never expire
-     * @param maxValueBytes 0 if only the cluster's limit applies
-     * @param redisMode UNSPECIFIED if it was never set
-     */
-    public record Options(
-            long defaultTimeToLiveMillis, String defaultReadConsistency, int maxValueBytes, String redisMode) {
-        static Options of(TableOptions options) {
-            return new Options(
-                    options.getDefaultTimeToLiveMillis(),
-                    ApiEnums.shortName(options.getDefaultReadConsistency()),
-                    options.getMaxValueBytes(),
-                    ApiEnums.shortName(options.getRedisMode()));
-        }
-
-        TableOptions toProto() {
-            String consistency = defaultReadConsistency.endsWith("UNSPECIFIED") ? "STRONG" : defaultReadConsistency;
-            var options = TableOptions.newBuilder();
-            if (redisMode != null && !redisMode.equals("UNSPECIFIED")) {
-                options.setRedisMode(ApiEnums.of(RedisMode.class, redisMode));
-            }
-            return options.setDefaultTimeToLiveMillis(defaultTimeToLiveMillis)
-                    .setDefaultReadConsistency(ApiEnums.of(ReadConsistency.class, consistency))
-                    .setMaxValueBytes(maxValueBytes)
-                    .build();
         }
     }
 

@@ -209,7 +209,7 @@ public final class Restore {
     }
 
     private static boolean hasValueLimit(Plan plan) {
-        return plan.table().options().maxValueBytes() != 0;
+        return plan.table().options().getMaxValueBytes() != 0;
     }
 
     private Restored prepare(Plan plan) {

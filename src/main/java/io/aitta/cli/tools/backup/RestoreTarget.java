@@ -102,7 +102,7 @@ public interface RestoreTarget {
                     .setPartitions(partitions)
                     .setSinglePartition(!like.sharded())
                     .setReplicas(replicas)
-                    .setOptions(like.options().toProto())
+                    .setOptions(like.options())
                     .build());
         }
 
@@ -111,7 +111,7 @@ public interface RestoreTarget {
             admin().alterTable(AlterTableRequest.newBuilder()
                     .setSharded(like.sharded())
                     .setName(name)
-                    .setOptions(like.options().toProto())
+                    .setOptions(like.options())
                     .build());
         }
 

@@ -140,7 +140,7 @@ class BackupFilesTest extends BackupFixture {
         restoreIsRejectedNaming(file);
         Files.writeString(file, before.substring(0, before.length() / 2));
         assertThat(problems()).singleElement().asString().contains(file.toString());
-        Files.writeString(file, before.replaceFirst("\"format\" : 2", "\"format\" : 9"));
+        Files.writeString(file, before.replaceFirst("\"format\" : 3", "\"format\" : 9"));
         assertThat(problems()).singleElement().asString().contains(file.toString(), "format 9");
         Files.delete(file);
         assertThat(problems()).singleElement().asString().contains(file.toString(), "missing");

@@ -1,0 +1,66 @@
+package io.aitta.cli.tools.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.RedisMode;
+import io.aitta.proto.v1.TableOptions;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A restored table has the options that it had at the backup. */
+@Timeout(60)
+class RestoredOptionsTest extends BackupFixture {
+    private static final TableOptions UNUSUAL = TableOptions.newBuilder()
+            .setDefaultTimeToLiveMillis(3_600_000)
+            .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_SESSION)
+            .setMaxValueBytes(1_000)
+            .setKeyspaceEvents("Ex")
+            .setRedisMode(RedisMode.REDIS_MODE_STANDALONE)
+            .build();
+
+    @TempDir
+    private Path root;
+
+    @Test
+    void aNewTableGetsEveryOption() throws IOException {
+        assertThat(UNUSUAL.getAllFields())
+                .as("a new option needs a value in this test")
+                .containsOnlyKeys(TableOptions.getDescriptor().getFields());
+        createTable("t", 1);
+        alterTable("t", UNUSUAL.toBuilder());
+        backUp();
+        dropTable("t");
+
+        assertThat(restoredOptions()).isEqualTo(UNUSUAL);
+    }
+
+    @Test
+    void anExistingTableLosesOptionsThatWereSetAfterTheBackup() throws IOException {
+        createTable("t", 1);
+        backUp();
+        alterTable("t", UNUSUAL.toBuilder());
+
+        assertThat(restoredOptions())
+                .isEqualTo(TableOptions.newBuilder()
+                        .setDefaultTimeToLiveMillis(0)
+                        .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_STRONG)
+                        .setMaxValueBytes(0)
+                        .setKeyspaceEvents("")
+                        .setRedisMode(RedisMode.REDIS_MODE_AUTO)
+                        .build());
+    }
+
+    private void backUp() throws IOException {
+        new BackupCreator(new BackupDirectory(root), source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})
+                .run();
+    }
+
+    private TableOptions restoredOptions() throws IOException {
+        new Restore(new BackupDirectory(root), target, Restore.Options.DEFAULT, now -> {}).run();
+        return target.table("t").orElseThrow().getOptions();
+    }
+}

@@ -323,7 +323,6 @@ public final class Evaluator {
         private final WorkMemory.Claim claim = memory.claim();
         private final MeteredRows rows = new MeteredRows(rowsWithPending(), slots, timeLimit, claim);
         private final KeySpace keys = new KeySpace(rows, slots, timestampMillis, revision, mayHoldCollections);
-        private final OperationExecutor executor;
         private final Effects.Builder effects = Effects.newBuilder();
         private final List<List<byte[]>> responses = new ArrayList<>();
         private final List<RuntimeException> bugs = new ArrayList<>(0);
@@ -345,7 +344,7 @@ public final class Evaluator {
             this.maxOperations = maxOperations;
             rows.rejectGrowth(growthRejection);
             keys.countSubscribersWith(subscribers);
-            executor = new OperationExecutor(keys, ++position);
+            position++;
         }
 
         void removeExpired() {
@@ -423,9 +422,9 @@ public final class Evaluator {
 
         /** The operation was applied, so it must not appear rejected if its session has expired since. */
         private byte[] fromOwnSession(byte[] encoded) {
-            return OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded))
+            return OperationType.decode(encoded)
                     .flatMap(operation -> sessions.respond(
-                            operation.getSession(), OperationKeys.checksum(operation), timestampMillis))
+                            operation.getSession(), Operations.checksum(operation), timestampMillis))
                     .filter(outcome -> !rows.parse(Outcome.parser(), outcome).hasRejected())
                     .orElseGet(() -> Rejected.outcome(ErrorReason.OUTCOME_UNKNOWN, "its session has been forgotten")
                             .toByteArray());
@@ -434,7 +433,7 @@ public final class Evaluator {
         /** Returns the outcome; null if the operation has to wait for another entry. */
         private byte[] add(byte[] encoded) {
             isInOwnSession = false;
-            var operation = OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded))
+            var operation = OperationType.decode(encoded)
                     .filter(decoded -> !decoded.hasPoll())
                     .orElse(null);
             if (operation == null) {
@@ -458,7 +457,7 @@ public final class Evaluator {
 
         private byte[] addWrite(Operation operation) {
             var stamp = operation.hasSession() ? operation.getSession() : null;
-            int keysChecksum = stamp == null ? 0 : OperationKeys.checksum(operation);
+            int keysChecksum = stamp == null ? 0 : Operations.checksum(operation);
             var known =
                     stamp == null ? Optional.<byte[]>empty() : sessions.respond(stamp, keysChecksum, timestampMillis);
             if (known.isPresent()) {
@@ -550,7 +549,7 @@ public final class Evaluator {
                 byte[] encoded = outcome.toByteArray();
                 if (!isEmpty()
                         && rows.logBytes() + outcomeBytes + encoded.length
-                                > 2L * OperationExecutor.maxBytes(waiter.operation())) {
+                                > 2L * Operations.maxBytes(waiter.operation())) {
                     keys.rollBack();
                     return;
                 }
@@ -574,7 +573,7 @@ public final class Evaluator {
          * @return null if the node has no memory for it now
          */
         private Outcome execute(Operation operation) {
-            keys.begin(OperationExecutor.maxBytes(operation));
+            keys.begin(Operations.maxBytes(operation));
             var outcome = attempt(operation);
             if (outcome == null || outcome.hasRejected()) {
                 keys.rollBack();
@@ -591,7 +590,11 @@ public final class Evaluator {
                 if (growthRejection.isPresent() && Operations.adds(operation)) {
                     rows.requireDiskSpace();
                 }
-                return executor.apply(operation);
+                var outcome = Outcome.newBuilder();
+                OperationType.of(operation).action().run(operation, keys, outcome);
+                return outcome.setPublishedIn(keys.hasPublished() ? position : 0).build();
+            } catch (Rejected rejected) {
+                return rejected.outcome();
             } catch (MeteredRows.LimitExceeded exceeded) {
                 return Rejected.outcome(exceeded.reason, exceeded.getMessage());
             } catch (Limits.Exceeded exceeded) {

@@ -1,6 +1,11 @@
 package io.aitta.kv;
 
+import static io.aitta.kv.GrpcWrite.ofKey;
+import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
+
 import com.google.protobuf.ByteString;
+import io.aitta.kv.GrpcWrite.Checks;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.AppendRequest;
 import io.aitta.proto.v1.AppendResponse;
@@ -10,6 +15,7 @@ import io.aitta.proto.v1.DeleteResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ExpireRequest;
 import io.aitta.proto.v1.ExpireResponse;
+import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.IncrementRequest;
 import io.aitta.proto.v1.IncrementResponse;
 import io.aitta.proto.v1.PersistRequest;
@@ -19,14 +25,36 @@ import io.aitta.proto.v1.SetFieldsRequest;
 import io.aitta.proto.v1.SetFieldsResponse;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.SetResponse;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The single-key writes of the gRPC API. Each maps a request to its response, without the header. Expired keys are
- * treated as missing.
+ * The writes of the gRPC API that go to one partition. Each is an entry in {@link #ALL}, and a function from its request
+ * to its response, without the header. Expired keys are treated as missing.
  */
 record KeyWrites(KeySpace keys, TableSettings table) {
+    static final List<GrpcWrite<?>> ALL = List.of(
+            ofKey(SetRequest.getDefaultInstance(), GROW, KeyWrites::checkSet, KeyWrites::set)
+                    .ifFast(set -> SetResponse.newBuilder().setApplied(!set.hasCondition()).build()),
+            ofKey(DeleteRequest.getDefaultInstance(), SHRINK, KeyWrites::checkDelete, KeyWrites::delete)
+                    .ifFast(delete -> DeleteResponse.newBuilder().setApplied(!delete.hasCondition()).build()),
+            ofKey(AppendRequest.getDefaultInstance(), GROW, KeyWrites::checkAppend, KeyWrites::append),
+            ofKey(IncrementRequest.getDefaultInstance(), GROW, (request, checks) -> {}, KeyWrites::increment),
+            ofKey(ExpireRequest.getDefaultInstance(), SHRINK, KeyWrites::checkExpire, KeyWrites::expire),
+            ofKey(PersistRequest.getDefaultInstance(), SHRINK, (request, checks) -> {}, KeyWrites::persist),
+            ofKey(SetFieldsRequest.getDefaultInstance(), GROW, KeyWrites::checkSetFields, KeyWrites::setFields),
+            Transactions.WRITE);
+
+    private static final String NEEDS_FIELDS = "there must be a field, and each must have a value";
+
+    private static void checkSet(SetRequest request, Checks checks) {
+        checks.value(request.getValue(), "value");
+        if (request.hasCondition()) {
+            checks.condition(request.getCondition(), "condition");
+        }
+    }
+
     SetResponse set(SetRequest request) throws Rejected {
         var key = request.getKey();
         var response = SetResponse.newBuilder();
@@ -41,6 +69,12 @@ record KeyWrites(KeySpace keys, TableSettings table) {
         return response.setApplied(true).setVersion(keys.version()).build();
     }
 
+    private static void checkDelete(DeleteRequest request, Checks checks) {
+        if (request.hasCondition()) {
+            checks.condition(request.getCondition(), "condition");
+        }
+    }
+
     DeleteResponse delete(DeleteRequest request) throws Rejected {
         var key = request.getKey();
         var response = DeleteResponse.newBuilder().setExisted(keys.get(key).isPresent());
@@ -52,6 +86,10 @@ record KeyWrites(KeySpace keys, TableSettings table) {
         }
         keys.delete(key);
         return response.setApplied(true).build();
+    }
+
+    private static void checkAppend(AppendRequest request, Checks checks) {
+        checks.value(request.getValue(), "value");
     }
 
     AppendResponse append(AppendRequest request) throws Rejected {
@@ -79,6 +117,10 @@ record KeyWrites(KeySpace keys, TableSettings table) {
         return Strings.increment(keys, key, amount, table.getDefaultTimeToLiveMillis());
     }
 
+    private static void checkExpire(ExpireRequest request, Checks checks) {
+        checks.timeToLive(request.getTimeToLiveMillis(), "time_to_live_millis");
+    }
+
     ExpireResponse expire(ExpireRequest request) {
         var key = request.getKey();
         var response = ExpireResponse.newBuilder().setExisted(keys.get(key).isPresent());
@@ -93,7 +135,24 @@ record KeyWrites(KeySpace keys, TableSettings table) {
         return response.setVersion(keys.versionOf(key)).build();
     }
 
+    private static void checkSetFields(SetFieldsRequest request, Checks checks) {
+        if (!hasFields(request)) {
+            checks.reject(ErrorReason.MALFORMED_REQUEST, "fields", NEEDS_FIELDS);
+        }
+        for (HashField field : request.getFieldsList()) {
+            checks.value(field.getName(), "fields");
+            checks.value(field.getValue(), "fields");
+        }
+    }
+
+    private static boolean hasFields(SetFieldsRequest request) {
+        return request.getFieldsCount() > 0 && request.getFieldsList().stream().allMatch(HashField::hasValue);
+    }
+
     SetFieldsResponse setFields(SetFieldsRequest request) throws Rejected {
+        if (!hasFields(request)) {
+            throw new Rejected(ErrorReason.MALFORMED_OPERATION, NEEDS_FIELDS);
+        }
         long timeToLive = timeToLive(request.hasTimeToLiveMillis(), request.getTimeToLiveMillis());
         HashValue.set(keys, request.getKey(), request.getFieldsList(), timeToLive);
         return SetFieldsResponse.newBuilder().setVersion(keys.version()).build();

@@ -2,10 +2,7 @@ package io.aitta.kv;
 
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
-import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -18,7 +15,7 @@ import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TransactionRequest;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 
 /**
  * Encodes client writes. An operation is serialized once, here, and reaches the primary's {@link Evaluator} unchanged.
@@ -67,7 +64,7 @@ public final class Operations {
      * Removes expired keys, the oldest expiry first. It is safe to apply twice, so it needs no session.
      *
      * @param limit maximum number of entries of the expiry index to check, 1 to
-     *     {@link OperationValidator#MAX_LOOKED_AT}
+     *     {@link OperationType#MAX_LOOKED_AT}
      */
     public static byte[] removeExpired(int limit) {
         return encode(
@@ -97,14 +94,11 @@ public final class Operations {
         return encode(Operation.newBuilder().setTransaction(transaction), session);
     }
 
-    /** The key of an encoded operation; empty if the operation does not have exactly one key. */
+    /** The key of an encoded gRPC write of one key; empty for other operations. */
     public static Optional<ByteString> keyOf(byte[] encoded) {
-        try {
-            return Optional.of(OperationKeys.keyOf(Operation.parseFrom(encoded)))
-                    .filter(key -> !key.isEmpty());
-        } catch (InvalidProtocolBufferException corrupt) {
-            return Optional.empty();
-        }
+        return OperationType.decode(encoded)
+                .filter(operation -> !operation.hasRedis() && !operation.hasTransaction())
+                .flatMap(operation -> keysOf(operation).stream().findFirst());
     }
 
     /**
@@ -112,25 +106,14 @@ public final class Operations {
      * have been served already.
      */
     public static boolean adds(byte[] encoded) {
-        return OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded))
+        return OperationType.decode(encoded)
                 .filter(operation -> !operation.hasWait() && adds(operation))
                 .isPresent();
     }
 
     /** Whether an operation can make the data larger. */
     static boolean adds(Operation operation) {
-        return switch (operation.getKindCase()) {
-            case SET, APPEND, INCREMENT, SET_FIELDS -> true;
-            case TRANSACTION -> adds(operation.getTransaction());
-            case REDIS -> DataCommands.adds(operation.getRedis());
-            default -> false;
-        };
-    }
-
-    private static boolean adds(TransactionRequest transaction) {
-        return Stream.of(transaction.getThenOperationsList(), transaction.getElseOperationsList())
-                .flatMap(List::stream)
-                .anyMatch(write -> write.hasSet() || write.hasAppend() || write.hasIncrement());
+        return OperationType.of(operation).adds().test(operation);
     }
 
     /** @param operation without a session */
@@ -156,7 +139,7 @@ public final class Operations {
 
     /** What an encoded operation polls for; empty if it is no poll. */
     public static Optional<Wait> pollOf(byte[] encoded) {
-        return OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded))
+        return OperationType.decode(encoded)
                 .filter(Operation::hasPoll)
                 .map(Operation::getPoll);
     }
@@ -168,7 +151,49 @@ public final class Operations {
 
     /** The first key of an encoded operation; empty if it has none, or is not valid. */
     public static Optional<ByteString> firstKeyOf(byte[] encoded) {
-        return OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded))
-                .flatMap(OperationKeys::firstKeyOf);
+        return OperationType.decode(encoded)
+                .flatMap(operation -> keysOf(operation).stream().findFirst());
+    }
+
+    private static List<ByteString> keysOf(Operation operation) {
+        return OperationType.of(operation).keys().apply(operation);
+    }
+
+    /** See {@link KeySpace#maxBytes}. */
+    static int maxBytes(Operation operation) {
+        return KeySpace.maxBytes(operation.hasRedis() ? operation.getRedis().getTable() : operation.getTable());
+    }
+
+    /**
+     * A checksum of the operation's keys, to recognize a session stamp that is used again for other keys. It is stored
+     * in sessions, so it must never change.
+     */
+    static int checksum(Operation operation) {
+        var crc = new CRC32C();
+        if (operation.hasDeleteRange()) {
+            addRange(crc, operation.getDeleteRange().getFrom(), operation.getDeleteRange().getTo());
+        } else if (operation.hasMarker()) {
+            // Checksummed as a range, to distinguish it from an operation on a key with the same bytes.
+            addRange(crc, operation.getMarker(), operation.getMarker());
+        } else if (operation.hasRedis()) {
+            // The name and the first argument, which is the key of most commands.
+            for (var command : operation.getRedis().getCommandsList()) {
+                add(crc, command.getArgumentsList().subList(0, Math.min(2, command.getArgumentsCount())));
+            }
+        } else {
+            add(crc, keysOf(operation));
+        }
+        return (int) crc.getValue();
+    }
+
+    private static void addRange(CRC32C crc, ByteString from, ByteString to) {
+        crc.update(from.asReadOnlyByteBuffer());
+        // Include the length, so that the boundary between the two bounds is unambiguous.
+        crc.update(from.size());
+        crc.update(to.asReadOnlyByteBuffer());
+    }
+
+    private static void add(CRC32C crc, List<ByteString> keys) {
+        keys.forEach(key -> crc.update(key.asReadOnlyByteBuffer()));
     }
 }

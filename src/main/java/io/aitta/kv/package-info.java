@@ -28,6 +28,8 @@
  * <ul>
  *   <li>How much one operation may read and write, and for how long: {@code MeteredRows}; several large ones together,
  *       {@code WorkMemory}.
+ *   <li>The keys, the check and the function of a gRPC write: {@code KeyWrites}; of every kind of operation,
+ *       {@code OperationType}.
  *   <li>Which rows a log entry writes: {@code RowLayout}.
  *   <li>Which blocked client gets an element: {@code Waiters}.
  * </ul>

@@ -16,6 +16,15 @@ class OperationsTest {
             SessionStamp.newBuilder().setSequence(7).build();
 
     @Test
+    void everyKindOfOperationIsRegistered() {
+        for (var kind : Operation.getDescriptor().getOneofs().get(0).getFields()) {
+            var operation = Operation.newBuilder();
+            operation.setField(kind, operation.getField(kind));
+            assertThat(OperationType.of(operation.build())).as(kind.getName()).isNotNull();
+        }
+    }
+
+    @Test
     void whatCanMakeTheDataLargerIsKnownByItsBytes() {
         assertThat(Operations.adds(Operations.set(KEY, KEY, SESSION))).isTrue();
         assertThat(Operations.adds(TestOperations.append(KEY, KEY, 0, 100, SESSION)))

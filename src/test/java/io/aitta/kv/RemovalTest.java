@@ -142,7 +142,7 @@ class RemovalTest {
 
     @Test
     void aRemovalWithoutALimitOrWithTooLargeAOneIsNoOperation() {
-        for (int limit : new int[] {0, -1, OperationValidator.MAX_LOOKED_AT + 1}) {
+        for (int limit : new int[] {0, -1, OperationType.MAX_LOOKED_AT + 1}) {
             assertThat(removeExpired(1, limit).getRejected().getReason()).isEqualTo(ErrorReason.MALFORMED_OPERATION);
         }
     }

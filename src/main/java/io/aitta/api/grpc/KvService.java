@@ -9,8 +9,7 @@ import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.Reads;
 import io.aitta.api.keys.RedisCalls;
 import io.aitta.api.keys.RequestValidator;
-import io.aitta.api.keys.Transactions;
-import io.aitta.api.keys.Writes;
+import io.aitta.api.keys.WriteService;
 import io.aitta.api.scan.RangeService;
 import io.aitta.api.scan.ScanService;
 import io.aitta.api.watch.WatchService;
@@ -74,8 +73,7 @@ import org.apache.pekko.stream.javadsl.Source;
 record KvService(
         PartitionAccess partitions,
         Reads reads,
-        Writes writes,
-        Transactions transactions,
+        WriteService writes,
         BatchService batches,
         RedisCalls redis,
         ScanService scans,
@@ -94,15 +92,14 @@ record KvService(
         var validator = new RequestValidator(limits);
         var clock = new ExpiryClock(partitions);
         var reads = new Reads(routing, validator, clock);
-        var writes = new Writes(routing, validator);
-        var transactions = new Transactions(routing, validator);
+        var writes = new WriteService(partitions, routing, validator);
         var batches = new BatchService(partitions, routing, validator, clock);
         var redis = new RedisCalls(partitions, routing, validator, publisher, scripts);
         var scans = new ScanService(partitions, routing, limits);
         var ranges = new RangeService(partitions, routing, validator);
         var watches = new WatchService(changes, routing, validator);
         return call -> new KvService(
-                partitions, reads, writes, transactions, batches, redis, scans, ranges, watches, clock, call);
+                partitions, reads, writes, batches, redis, scans, ranges, watches, clock, call);
     }
 
     @Override
@@ -122,37 +119,37 @@ record KvService(
 
     @Override
     public CompletionStage<SetResponse> set(SetRequest request) {
-        return writes.set(request).send(partitions, call);
+        return writes.send(request, call);
     }
 
     @Override
     public CompletionStage<SetFieldsResponse> setFields(SetFieldsRequest request) {
-        return writes.setFields(request).send(partitions, call);
+        return writes.send(request, call);
     }
 
     @Override
     public CompletionStage<DeleteResponse> delete(DeleteRequest request) {
-        return writes.delete(request).send(partitions, call);
+        return writes.send(request, call);
     }
 
     @Override
     public CompletionStage<AppendResponse> append(AppendRequest request) {
-        return writes.append(request).send(partitions, call);
+        return writes.send(request, call);
     }
 
     @Override
     public CompletionStage<IncrementResponse> increment(IncrementRequest request) {
-        return writes.increment(request).send(partitions, call);
+        return writes.send(request, call);
     }
 
     @Override
     public CompletionStage<ExpireResponse> expire(ExpireRequest request) {
-        return writes.expire(request).send(partitions, call);
+        return writes.send(request, call);
     }
 
     @Override
     public CompletionStage<PersistResponse> persist(PersistRequest request) {
-        return writes.persist(request).send(partitions, call);
+        return writes.send(request, call);
     }
 
     @Override
@@ -172,7 +169,7 @@ record KvService(
 
     @Override
     public CompletionStage<TransactionResponse> transaction(TransactionRequest request) {
-        return transactions.transaction(request).send(partitions, call);
+        return writes.send(request, call);
     }
 
     @Override

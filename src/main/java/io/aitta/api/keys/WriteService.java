@@ -1,0 +1,71 @@
+package io.aitta.api.keys;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import io.aitta.api.ApiException;
+import io.aitta.api.Call;
+import io.aitta.api.Routing;
+import io.aitta.api.Routing.Target;
+import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.kv.GrpcWrite;
+import io.aitta.kv.Operations;
+import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.proto.v1.Condition;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.concurrent.CompletionStage;
+
+/** Checks the request of any {@link GrpcWrite}, and sends it to its partition. Thread-safe. */
+public record WriteService(PartitionAccess partitions, Routing routing, RequestValidator validator) {
+    /**
+     * @param <R> the response of the request's method
+     * @throws ApiException if the request is invalid
+     */
+    @SuppressWarnings("unchecked")
+    public <R extends Message> CompletionStage<R> send(Message request, Call call) {
+        var write = GrpcWrite.of(request);
+        var header = write.header(request);
+        TableRoutes table = validator.writable(write.table(request), header, routing.now());
+        write.check(request, new Checks(validator, table));
+        int slot = routing.slotRule().slotOf(table, write.keys(request));
+        var operation = write.operation(request).setTable(validator.settings(table));
+        return new PartitionRequest.Write<R>(
+                        new Target(routing, table, slot, header.getEpoch()),
+                        validator.fitting(Operations.encode(operation, RequestValidator.stamp(header, 0))),
+                        validator.acknowledgement(header),
+                        write.fastOutcome(request),
+                        (responseHeader, outcome) -> (R) write.response(responseHeader, outcome))
+                .send(partitions, call);
+    }
+
+    private record Checks(RequestValidator validator, TableRoutes table) implements GrpcWrite.Checks {
+        @Override
+        public void key(ByteString key, String field) {
+            validator.key(key, field);
+        }
+
+        @Override
+        public void value(ByteString value, String field) {
+            validator.value(value, field, table);
+        }
+
+        @Override
+        public void condition(Condition condition, String field) {
+            validator.condition(condition, field, table);
+        }
+
+        @Override
+        public void timeToLive(long millis, String field) {
+            validator.timeToLive(millis, field);
+        }
+
+        @Override
+        public void transactionSize(long parts) {
+            validator.transactionSize(parts);
+        }
+
+        @Override
+        public void reject(ErrorReason reason, String field, String message) {
+            throw ApiException.inField(reason, field, message);
+        }
+    }
+}

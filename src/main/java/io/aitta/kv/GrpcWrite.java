@@ -1,0 +1,186 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
+import io.aitta.kv.redis.DataCommand.Access;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.Condition;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RequestHeader;
+import io.aitta.proto.v1.ResponseHeader;
+import java.util.List;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+
+/**
+ * One write of the gRPC API: its keys, whether it adds data, its check, and its function. {@link KeyWrites#ALL} lists
+ * them. The request travels to the primary in the field of {@link Operation} that has its type, and the response returns
+ * in the field of {@link Outcome} with the same name. Immutable.
+ *
+ * @param <Q> the request, which has the fields {@code header} and {@code table}
+ */
+public final class GrpcWrite<Q extends Message> {
+    /** The limits of the node that receives a request. Each method throws an error that names the field. */
+    public interface Checks {
+        void key(ByteString key, String field);
+
+        void value(ByteString value, String field);
+
+        void condition(Condition condition, String field);
+
+        void timeToLive(long millis, String field);
+
+        /** @param parts the number of compares and operations */
+        void transactionSize(long parts);
+
+        void reject(ErrorReason reason, String field, String message);
+    }
+
+    /** Runs on the primary, and returns the response without its header. */
+    @FunctionalInterface
+    interface Action<Q> {
+        Message run(KeyWrites writes, Q request) throws Rejected;
+    }
+
+    private final Q prototype;
+    private final Function<Q, List<ByteString>> keys;
+    private final Predicate<Q> adds;
+    private final BiConsumer<Q, Checks> check;
+    private final Action<Q> action;
+
+    /** Null if a FAST write gets an empty response. */
+    private final Function<Q, Message> fastResponse;
+
+    private final FieldDescriptor inOperation;
+    private final FieldDescriptor inOutcome;
+    private final FieldDescriptor table;
+    private final FieldDescriptor requestHeader;
+    private final FieldDescriptor responseHeader;
+
+    /**
+     * @param keys all that the request may use. They choose the partition
+     * @param adds whether the request can make the data larger, so that a full disk rejects it
+     * @param check runs on the node that receives the request, and not again on the primary
+     */
+    GrpcWrite(
+            Q prototype,
+            Function<Q, List<ByteString>> keys,
+            Predicate<Q> adds,
+            BiConsumer<Q, Checks> check,
+            Action<Q> action) {
+        this(prototype, keys, adds, check, action, null);
+    }
+
+    private GrpcWrite(
+            Q prototype,
+            Function<Q, List<ByteString>> keys,
+            Predicate<Q> adds,
+            BiConsumer<Q, Checks> check,
+            Action<Q> action,
+            Function<Q, Message> fastResponse) {
+        this.prototype = prototype;
+        this.keys = keys;
+        this.adds = adds;
+        this.check = check;
+        this.action = action;
+        this.fastResponse = fastResponse;
+        var request = prototype.getDescriptorForType();
+        inOperation = Operation.getDescriptor().getFields().stream()
+                .filter(field -> field.getType() == FieldDescriptor.Type.MESSAGE && field.getMessageType() == request)
+                .findAny()
+                .orElseThrow(() -> new IllegalStateException("add " + request.getName() + " to record.proto"));
+        inOutcome = Outcome.getDescriptor().findFieldByName(inOperation.getName());
+        table = request.findFieldByName("table");
+        requestHeader = request.findFieldByName("header");
+        responseHeader = inOutcome.getMessageType().findFieldByName("header");
+    }
+
+    /** A write of the one key in the request's field {@code key}. {@code check} is for the other fields. */
+    static <Q extends Message> GrpcWrite<Q> ofKey(
+            Q prototype, Access access, BiConsumer<Q, Checks> check, Action<Q> action) {
+        var field = prototype.getDescriptorForType().findFieldByName("key");
+        Function<Q, ByteString> key = request -> (ByteString) request.getField(field);
+        return new GrpcWrite<>(
+                prototype,
+                key.andThen(List::of),
+                request -> access == Access.GROW,
+                (request, checks) -> {
+                    checks.key(key.apply(request), "key");
+                    check.accept(request, checks);
+                },
+                action);
+    }
+
+    /** @param response what is known before the write has run, which is all that a FAST write learns */
+    GrpcWrite<Q> ifFast(Function<Q, Message> response) {
+        return new GrpcWrite<>(prototype, keys, adds, check, action, response);
+    }
+
+    /** The write that a request belongs to, which must be registered. */
+    @SuppressWarnings("unchecked")
+    public static <Q extends Message> GrpcWrite<Q> of(Q request) {
+        for (var write : KeyWrites.ALL) {
+            if (write.prototype.getClass() == request.getClass()) {
+                return (GrpcWrite<Q>) write;
+            }
+        }
+        throw new IllegalStateException("add " + request.getClass().getSimpleName() + " to KeyWrites.ALL");
+    }
+
+    // ---- for the node that receives the request -----------------------------------------------------------------
+
+    public String table(Q request) {
+        return (String) request.getField(table);
+    }
+
+    public RequestHeader header(Q request) {
+        return (RequestHeader) request.getField(requestHeader);
+    }
+
+    public void check(Q request, Checks checks) {
+        check.accept(request, checks);
+    }
+
+    public List<ByteString> keys(Q request) {
+        return keys.apply(request);
+    }
+
+    public Operation.Builder operation(Q request) {
+        var bare = request.toBuilder().clearField(requestHeader).clearField(table);
+        return Operation.newBuilder().setField(inOperation, bare.build());
+    }
+
+    public Outcome fastOutcome(Q request) {
+        return fastResponse == null
+                ? Outcome.getDefaultInstance()
+                : Outcome.newBuilder().setField(inOutcome, fastResponse.apply(request)).build();
+    }
+
+    public Message response(ResponseHeader header, Outcome outcome) {
+        var response = (Message) outcome.getField(inOutcome);
+        return response.toBuilder().setField(responseHeader, header).build();
+    }
+
+    // ---- for the primary ----------------------------------------------------------------------------------------
+
+    Operation.KindCase kind() {
+        return Operation.KindCase.forNumber(inOperation.getNumber());
+    }
+
+    OperationType type() {
+        return new OperationType(
+                operation -> keys(request(operation)),
+                operation -> adds.test(request(operation)),
+                operation -> !keys(request(operation)).contains(ByteString.EMPTY),
+                (operation, keySpace, outcome) -> outcome.setField(
+                        inOutcome, action.run(new KeyWrites(keySpace, operation.getTable()), request(operation))));
+    }
+
+    @SuppressWarnings("unchecked")
+    private Q request(Operation operation) {
+        return (Q) operation.getField(inOperation);
+    }
+}

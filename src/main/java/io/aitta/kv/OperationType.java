@@ -1,0 +1,125 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.proto.record.v1.DeleteRangeOutcome;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Operation.KindCase;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RemoveExpiredOutcome;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Predicate;
+
+/**
+ * What the primary knows about one kind of {@link Operation}, and the table of all kinds: each {@link GrpcWrite}, Redis
+ * commands, and those that nodes send themselves.
+ *
+ * @param keys of a complete operation
+ * @param adds whether it can make the data larger
+ * @param isComplete whether no required field is missing
+ */
+record OperationType(
+        Function<Operation, List<ByteString>> keys,
+        Predicate<Operation> adds,
+        Predicate<Operation> isComplete,
+        Action action) {
+    /** The maximum number of entries of the expiry index that one operation may check. */
+    static final int MAX_LOOKED_AT = 10_000;
+
+    /** The caller must roll back after a rejection, because a transaction may already have written. */
+    @FunctionalInterface
+    interface Action {
+        void run(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected;
+    }
+
+    private static final Map<KindCase, OperationType> TYPES = new EnumMap<>(KindCase.class);
+
+    static {
+        KeyWrites.ALL.forEach(write -> TYPES.put(write.kind(), write.type()));
+        TYPES.put(
+                KindCase.REDIS,
+                new OperationType(
+                        operation -> operation.getRedis().getCommandsList().stream()
+                                .flatMap(command -> DataCommands.keysOf(command).stream())
+                                .toList(),
+                        operation -> DataCommands.adds(operation.getRedis()),
+                        operation -> DataCommands.isComplete(operation.getRedis())
+                                && !(operation.hasWait() && operation.getRedis().getTransaction()),
+                        OperationType::redis));
+        // An unbounded range is valid and covers all keys.
+        addKeyless(KindCase.DELETE_RANGE, operation -> true, OperationType::deleteRange);
+        addKeyless(KindCase.REMOVE_EXPIRED, OperationType::hasValidLimit, OperationType::removeExpired);
+        addKeyless(
+                KindCase.MARKER,
+                operation -> !operation.getMarker().isEmpty(),
+                (operation, keys, outcome) -> outcome.setMarker(true));
+        addKeyless(KindCase.CANCEL, operation -> !operation.getCancel().getLane().isEmpty(), OperationType::neverRun);
+        addKeyless(KindCase.POLL, operation -> !operation.getPoll().getLane().isEmpty(), OperationType::neverRun);
+        addKeyless(KindCase.KIND_NOT_SET, operation -> false, OperationType::neverRun);
+    }
+
+    private static void addKeyless(KindCase kind, Predicate<Operation> isComplete, Action action) {
+        TYPES.put(kind, new OperationType(operation -> List.of(), operation -> false, isComplete, action));
+    }
+
+    static OperationType of(Operation operation) {
+        return TYPES.get(operation.getKindCase());
+    }
+
+    /** Empty if the bytes are not a complete operation. */
+    static Optional<Operation> decode(byte[] encoded) {
+        try {
+            return Optional.of(Protos.parse(Operation.parser(), UnsafeByteOperations.unsafeWrap(encoded)))
+                    .filter(operation -> of(operation).isComplete.test(operation));
+        } catch (InvalidProtocolBufferException e) {
+            return Optional.empty();
+        }
+    }
+
+    private static void redis(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected {
+        keys.lookups().clear();
+        outcome.setRedis(DataCommands.run(operation.getRedis(), keys, null))
+                .setHits(keys.lookups().hits())
+                .setMisses(keys.lookups().misses());
+    }
+
+    private static void deleteRange(Operation operation, KeySpace keys, Outcome.Builder outcome) {
+        var span = new KeySpan(operation.getDeleteRange().getFrom(), operation.getDeleteRange().getTo());
+        var deleted = DeleteRangeOutcome.newBuilder();
+        if (!span.isEmpty()) {
+            keys.deleteRange(span);
+            deleted.setVersion(keys.version());
+        }
+        outcome.setDeleteRange(deleted);
+    }
+
+    private static boolean hasValidLimit(Operation operation) {
+        int limit = operation.getRemoveExpired().getLimit();
+        return limit >= 1 && limit <= MAX_LOOKED_AT;
+    }
+
+    private static void removeExpired(Operation operation, KeySpace keys, Outcome.Builder outcome) {
+        int limit = operation.getRemoveExpired().getLimit();
+        int lookedAt = 0;
+        int removed = 0;
+        for (var entry : keys.dueEntries(limit)) {
+            int fields = keys.deleteDueFields(entry, limit - lookedAt);
+            removed += fields == 0 && keys.deleteDue(entry) ? 1 : 0;
+            lookedAt += Math.max(1, fields);
+            if (lookedAt == limit || keys.shouldYield()) {
+                break;
+            }
+        }
+        outcome.setRemoveExpired(RemoveExpiredOutcome.newBuilder().setRemoved(removed).setLookedAt(lookedAt));
+    }
+
+    private static void neverRun(Operation operation, KeySpace keys, Outcome.Builder outcome) {
+        throw new AssertionError("the evaluator handles " + operation.getKindCase());
+    }
+}

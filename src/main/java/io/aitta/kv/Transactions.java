@@ -1,0 +1,146 @@
+package io.aitta.kv;
+
+import com.google.common.base.Ascii;
+import com.google.common.collect.Iterables;
+import com.google.protobuf.ByteString;
+import io.aitta.kv.GrpcWrite.Checks;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResponse;
+import io.aitta.proto.v1.TransactionResult;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A transaction of the gRPC API runs first its comparisons, then its operations. Each sees the earlier ones, and all
+ * have the same version. If one of them is rejected, the whole transaction is.
+ */
+final class Transactions {
+    static final GrpcWrite<TransactionRequest> WRITE = new GrpcWrite<>(
+                    TransactionRequest.getDefaultInstance(),
+                    Transactions::keys,
+                    Transactions::adds,
+                    Transactions::check,
+                    Transactions::run)
+            .ifFast(request -> TransactionResponse.newBuilder()
+                    .setSucceeded(request.getComparesCount() == 0)
+                    .build());
+
+    private Transactions() {}
+
+    private static List<ByteString> keys(TransactionRequest request) {
+        var keys = new ArrayList<ByteString>();
+        request.getComparesList().forEach(compare -> keys.add(compare.getKey()));
+        operations(request).forEach(operation -> keys.add(keyOf(operation)));
+        return keys;
+    }
+
+    private static Iterable<TransactionOperation> operations(TransactionRequest request) {
+        return Iterables.concat(request.getThenOperationsList(), request.getElseOperationsList());
+    }
+
+    /** Empty if the operation has no kind. */
+    private static ByteString keyOf(TransactionOperation operation) {
+        return switch (operation.getKindCase()) {
+            case SET -> operation.getSet().getKey();
+            case DELETE -> operation.getDelete().getKey();
+            case APPEND -> operation.getAppend().getKey();
+            case INCREMENT -> operation.getIncrement().getKey();
+            case EXPIRE -> operation.getExpire().getKey();
+            case PERSIST -> operation.getPersist().getKey();
+            case GET -> operation.getGet().getKey();
+            case KIND_NOT_SET -> ByteString.EMPTY;
+        };
+    }
+
+    private static boolean adds(TransactionRequest request) {
+        return Iterables.any(operations(request), write -> write.hasSet() || write.hasAppend() || write.hasIncrement());
+    }
+
+    private static void check(TransactionRequest request, Checks checks) {
+        checks.transactionSize((long) request.getComparesCount()
+                + request.getThenOperationsCount()
+                + request.getElseOperationsCount());
+        for (int i = 0; i < request.getComparesCount(); i++) {
+            checks.condition(request.getCompares(i).getCondition(), "compares[" + i + "].condition");
+            checks.key(request.getCompares(i).getKey(), "compares[" + i + "].key");
+        }
+        for (int i = 0; i < request.getThenOperationsCount(); i++) {
+            checkOperation(request.getThenOperations(i), "then_operations[" + i + "]", checks);
+        }
+        for (int i = 0; i < request.getElseOperationsCount(); i++) {
+            checkOperation(request.getElseOperations(i), "else_operations[" + i + "]", checks);
+        }
+    }
+
+    private static void checkOperation(TransactionOperation operation, String place, Checks checks) {
+        String field = place + "." + Ascii.toLowerCase(operation.getKindCase().name());
+        switch (operation.getKindCase()) {
+            case GET, DELETE, INCREMENT, PERSIST -> {}
+            case SET -> checks.value(operation.getSet().getValue(), field + ".value");
+            case APPEND -> checks.value(operation.getAppend().getValue(), field + ".value");
+            case EXPIRE -> checks.timeToLive(operation.getExpire().getTimeToLiveMillis(), field + ".time_to_live_millis");
+            case KIND_NOT_SET ->
+                checks.reject(
+                        ErrorReason.BAD_TRANSACTION,
+                        place,
+                        place + " has no operation; it must be one of get, set, delete, append, increment,"
+                                + " expire and persist");
+        }
+        checks.key(keyOf(operation), field + ".key");
+    }
+
+    private static TransactionResponse run(KeyWrites writes, TransactionRequest request) throws Rejected {
+        var keys = writes.keys();
+        boolean succeeded = true;
+        for (var compare : request.getComparesList()) {
+            succeeded &= writes.holds(compare.getCondition(), compare.getKey());
+        }
+        var response = TransactionResponse.newBuilder().setSucceeded(succeeded);
+        long resultBytes = 0;
+        for (var operation : succeeded ? request.getThenOperationsList() : request.getElseOperationsList()) {
+            try {
+                var result = runOperation(writes, operation);
+                resultBytes += result.getSerializedSize();
+                if (resultBytes > KeySpace.maxBytes(writes.table())) {
+                    throw Rejected.resultsTooLarge(KeySpace.maxBytes(writes.table()));
+                }
+                response.addResults(result);
+            } catch (Rejected rejected) {
+                throw rejected.in("operation " + response.getResultsCount() + " of the " + (succeeded ? "then" : "else")
+                        + " operations");
+            }
+        }
+        return response.setVersion(keys.hasWritten() ? keys.version() : 0).build();
+    }
+
+    private static TransactionResult runOperation(KeyWrites writes, TransactionOperation operation) throws Rejected {
+        var keys = writes.keys();
+        var key = keyOf(operation);
+        var result = TransactionResult.newBuilder().setExisted(keys.get(key).isPresent());
+        switch (operation.getKindCase()) {
+            case GET ->
+                writes.previous(key).ifPresent(found -> {
+                    result.setValue(found.getValue());
+                    if (found.hasRemainingMillis()) {
+                        result.setRemainingMillis(found.getRemainingMillis());
+                    }
+                });
+            case SET -> {
+                var set = operation.getSet();
+                long timeToLive = writes.timeToLive(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis());
+                keys.put(key, set.getValue(), keys.expiresAt(timeToLive));
+            }
+            case DELETE -> keys.delete(key);
+            case APPEND ->
+                result.setLength(writes.append(key, operation.getAppend().getValue()));
+            case INCREMENT ->
+                result.setNumber(writes.increment(key, operation.getIncrement().getAmount()));
+            case EXPIRE -> keys.expire(key, keys.expiresAt(operation.getExpire().getTimeToLiveMillis()));
+            case PERSIST -> keys.expire(key, 0);
+            case KIND_NOT_SET -> throw new AssertionError("an operation without a kind is rejected earlier");
+        }
+        return result.setVersion(keys.versionOf(key)).build();
+    }
+}

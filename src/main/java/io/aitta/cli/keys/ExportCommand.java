@@ -11,9 +11,9 @@ import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.transfer.ExportFile;
-import io.aitta.cli.tools.transfer.ExportProgress;
+import io.aitta.cli.tools.transfer.Pump;
 import io.aitta.cli.tools.transfer.RowFormat;
-import io.aitta.cli.tools.transfer.TableExport;
+import io.aitta.cli.tools.transfer.TableRows;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
@@ -22,7 +22,6 @@ import io.aitta.proto.v1.ErrorReason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.atomic.AtomicReference;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -71,7 +70,7 @@ final class ExportCommand extends CliCommand {
         RowFormat format = transfer.format();
         boolean resume = transfer.resume();
         try (ExportFile file = open(format, resume)) {
-            return file == null ? nothingToResume() : run(format, file);
+            return file == null ? nothingToResume() : run(file);
         } catch (IOException e) {
             throw CommandException.badInput(
                     "file " + Text.quote(transfer.name()) + " cannot be written: " + ValueFiles.describe(e));
@@ -80,12 +79,12 @@ final class ExportCommand extends CliCommand {
 
     private ExportFile open(RowFormat format, boolean resume) throws IOException {
         if (transfer.isPipe()) {
-            return ExportFile.to(io().out());
+            return ExportFile.to(io().out(), format);
         }
         Path path = transfer.path();
         String description = description(format);
         if (resume) {
-            var before = ExportFile.resume(path, description);
+            var before = ExportFile.resume(path, format, description);
             if (before.isPresent() || Files.exists(path)) {
                 return before.orElse(null);
             }
@@ -99,7 +98,7 @@ final class ExportCommand extends CliCommand {
                     .scanPage(range(), ScanOptions.DEFAULT.relaxed().keysOnly().limit(1), ByteString.EMPTY)
                     .await();
         }
-        return ExportFile.begin(path, description);
+        return ExportFile.begin(path, format, description);
     }
 
     /** The settings that must not change when an export is resumed. */
@@ -114,27 +113,23 @@ final class ExportCommand extends CliCommand {
         return ExitStatus.DONE;
     }
 
-    private int run(RowFormat format, ExportFile file) throws IOException {
+    private int run(ExportFile file) throws IOException {
         AittaTable table = reads.applyTo(table());
         KeyRange range = range();
         progress.start();
-        var last = new AtomicReference<>(new ExportProgress(0, 0));
-        var export = new TableExport(
+        var source = new TableRows(
                 cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor),
-                command -> table.execute(command).await(),
-                format,
-                file,
-                now -> {
-                    last.set(now);
-                    // Redrawing the progress would erase rows that go to the same terminal.
-                    if (!transfer.isPipe() || !io().terminal()) {
-                        progress.update(now.rows(), now.bytes(), 0, 0);
-                    }
-                });
-        try (var interrupts = InterruptHandler.onCtrlC(export::stop)) {
-            boolean complete = export.run();
-            progress.finish(last.get().rows(), last.get().bytes());
-            report(last.get(), complete);
+                command -> table.execute(command).await());
+        var pump = new Pump<>(file, file.checkpoint(), failure -> false, totals -> {
+            // Redrawing the progress would erase rows that go to the same terminal.
+            if (!transfer.isPipe() || !io().terminal()) {
+                progress.update(totals.rows(), file.bytes(), 0, 0);
+            }
+        });
+        try (var interrupts = InterruptHandler.onCtrlC(pump::stop)) {
+            boolean complete = pump.run(source);
+            progress.finish(pump.totals().rows(), file.bytes());
+            report(new Result(pump.totals().rows(), file.bytes(), complete));
             return complete ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
         } catch (AittaException e) {
             throw transfer.isPipe() || e.reason() == ErrorReason.TABLE_NOT_FOUND
@@ -144,15 +139,15 @@ final class ExportCommand extends CliCommand {
         }
     }
 
-    private void report(ExportProgress end, boolean complete) {
-        if (!complete) {
-            warn(transfer.stoppedAfter(end.rows()));
+    private record Result(long rows, long bytes, boolean complete) {}
+
+    private void report(Result end) {
+        if (!end.complete) {
+            warn(transfer.stoppedAfter(end.rows));
         }
-        if (transfer.isPipe()) {
-            return;
+        if (!transfer.isPipe()) {
+            print(() -> end.complete ? "exported " + end.rows + " rows, " + end.bytes + " bytes\n" : "", () -> Json.of(end));
         }
-        print(() -> complete ? "exported " + end.rows() + " rows, " + end.bytes() + " bytes\n" : "", () -> Json.of(end)
-                .put("complete", complete));
     }
 
     private KeyRange range() {

@@ -1,5 +1,6 @@
 package io.aitta.cli.keys;
 
+import com.google.common.io.CountingInputStream;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.cli.command.CliCommand;
@@ -10,28 +11,30 @@ import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
+import io.aitta.cli.tools.transfer.Checkpoint;
 import io.aitta.cli.tools.transfer.ExportFile;
+import io.aitta.cli.tools.transfer.FileRows;
+import io.aitta.cli.tools.transfer.ImportResult;
+import io.aitta.cli.tools.transfer.Pump;
+import io.aitta.cli.tools.transfer.Pump.Failure;
 import io.aitta.cli.tools.transfer.RedisAddress;
 import io.aitta.cli.tools.transfer.RedisFollower;
-import io.aitta.cli.tools.transfer.RedisImport;
+import io.aitta.cli.tools.transfer.RedisRows;
 import io.aitta.cli.tools.transfer.RowFormat;
 import io.aitta.cli.tools.transfer.RowWriter;
-import io.aitta.cli.tools.transfer.TableImport;
-import io.aitta.cli.tools.transfer.TableImport.Failure;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaTable;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import java.io.BufferedInputStream;
-import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.Locale;
-import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -103,7 +106,6 @@ final class ImportCommand extends CliCommand {
     private Path redisCa;
 
     private int worst = ExitStatus.DONE;
-    private CountingStream read;
 
     @Override
     public Integer call() {
@@ -146,22 +148,24 @@ final class ImportCommand extends CliCommand {
     }
 
     private int run(InputStream in, RowFormat format, boolean resume) throws IOException {
-        AittaTable table = table();
+        var writer = new RowWriter(table(), ifAbsent, resume);
         progress.start();
-        Optional<Path> sidecar = transfer.isPipe() ? Optional.empty() : Optional.of(progressFile(transfer.path()));
+        var checkpoint = transfer.isPipe()
+                ? Checkpoint.none()
+                : FileRows.checkpoint(progressFile(transfer.path()), "table " + settings().table(), resume);
         long size = transfer.isPipe() ? 0 : Files.size(transfer.path());
-        read = new CountingStream(in);
-        var work = new TableImport(
-                new RowWriter(table, ifAbsent, resume),
-                "skip".equals(onError),
-                sidecar,
-                "table " + settings().table(),
-                this::failed,
-                rows -> progress.update(rows, read.bytes, read.bytes, size));
-        try (var interrupts = InterruptHandler.onCtrlC(work::stop)) {
-            var result = work.run(new BufferedInputStream(read, 1 << 16), format, resume);
-            progress.finish(result.rows(), read.bytes);
-            return report(result, "rows");
+        var read = new CountingInputStream(in);
+        var pump = new Pump<FileRows.Line>(
+                writer,
+                checkpoint,
+                this::skipsLine,
+                totals -> progress.update(totals.rows(), read.getCount(), read.getCount(), size));
+        var before = pump.totals();
+        try (var interrupts = InterruptHandler.onCtrlC(pump::stop)) {
+            boolean complete = pump.run(new FileRows(new BufferedInputStream(read, 1 << 16), format));
+            long rows = checkpoint.state().totals().rows();
+            progress.finish(rows, read.getCount());
+            return report(new ImportResult(rows, pump.totals().minus(before), complete), "rows");
         } catch (OutcomeUnknown interrupted) {
             throw transfer.isPipe()
                     ? interrupted
@@ -172,16 +176,17 @@ final class ImportCommand extends CliCommand {
     }
 
     private Path progressFile(Path source) {
-        return progressFile != null ? progressFile : TableImport.sidecarOf(source);
+        return progressFile != null ? progressFile : FileRows.sidecarOf(source);
     }
 
-    private void failed(Failure failure) {
-        String where = transfer.name() + ":" + failure.line() + ": ";
-        warn(where + failure.failure().map(CommandException::describe).orElse(failure.problem()));
-        worst = Math.max(worst, failure.failure().map(ExitStatus::of).orElse(ExitStatus.BAD_INPUT));
+    private boolean skipsLine(Failure<FileRows.Line> failure) {
+        String where = transfer.name() + ":" + failure.origin().number() + ": ";
+        warn(where + failure.cause().map(CommandException::describe).orElse(failure.problem()));
+        worst = Math.max(worst, failure.cause().map(ExitStatus::of).orElse(ExitStatus.BAD_INPUT));
+        return "skip".equals(onError);
     }
 
-    private int report(TableImport.Result result, String unit) {
+    private int report(ImportResult result, String unit) {
         if (!result.complete()) {
             warn(transfer.stoppedAfter(result.rows()) + (follows() ? ", and --finish ends the import" : ""));
             worst = Math.max(worst, result.failed() > 0 ? worst : ExitStatus.REJECTED_OR_UNAVAILABLE);
@@ -194,10 +199,9 @@ final class ImportCommand extends CliCommand {
         return worst;
     }
 
-    private final class FromRedis implements RedisImport.Target {
+    private final class FromRedis implements RedisFollower.Target {
         private final RedisAddress address;
         private final Path file;
-        private Runnable stop;
         private long bytes;
 
         FromRedis() {
@@ -228,17 +232,36 @@ final class ImportCommand extends CliCommand {
             }
         }
 
-        private TableImport.Result copy() throws IOException {
-            var work = new RedisImport(address, this, file, ifAbsent);
-            stop = work::stop;
-            try (var interrupts = InterruptHandler.onCtrlC(stop)) {
-                var result = work.run(transfer.resume());
-                progress.finish(result.rows(), bytes);
-                return result;
+        private ImportResult copy() throws IOException {
+            var writers = new HashMap<Integer, RowWriter>();
+            Pump.Sink<RedisRows.Key> tables = (key, row) -> writers.computeIfAbsent(
+                            key.database(), database -> new RowWriter(open(tableOf(database)), ifAbsent, transfer.resume()))
+                    .write(key, row);
+            try (var source = new RedisRows(address)) {
+                var pump = new Pump<RedisRows.Key>(
+                        tables,
+                        source.checkpoint(file, tableOf(address.database().orElse(0)), transfer.resume()),
+                        this::skipsKey,
+                        totals -> progressed(totals.rows(), totals.bytes(), source.totalKeys()));
+                try (var interrupts = InterruptHandler.onCtrlC(pump::stop)) {
+                    boolean complete = pump.run(source);
+                    var totals = pump.totals();
+                    progress.finish(totals.rows(), totals.bytes());
+                    return new ImportResult(totals.rows(), totals, complete);
+                }
             }
         }
 
-        private TableImport.Result follow() throws IOException {
+        private boolean skipsKey(Failure<RedisRows.Key> failure) {
+            if (failure.cause().filter(cause -> !RowWriter.BAD_KEY.contains(cause.reason())).isPresent()) {
+                throw failure.cause().get();
+            }
+            String element = failure.offset() > 0 ? " (at element " + failure.offset() + ")" : "";
+            failed(failure.origin().database(), failure.origin().name(), failure.problem() + element);
+            return !"stop".equals(onError);
+        }
+
+        private ImportResult follow() throws IOException {
             if (ifAbsent) {
                 throw CommandException.badInput(
                         "--if-absent cannot be combined with --follow, which needs empty tables");
@@ -277,9 +300,6 @@ final class ImportCommand extends CliCommand {
         @Override
         public void failed(int database, ByteString key, String problem) {
             warn("database " + database + ", key '" + TextFormat.escapeBytes(key) + "': " + problem);
-            if ("stop".equals(onError)) {
-                stop.run();
-            }
         }
 
         @Override
@@ -296,29 +316,6 @@ final class ImportCommand extends CliCommand {
         @Override
         public void warn(String sentence) {
             ImportCommand.this.warn(sentence);
-        }
-    }
-
-    /** Counts the bytes that were read from a file. Not thread-safe. */
-    private static final class CountingStream extends FilterInputStream {
-        private long bytes;
-
-        CountingStream(InputStream in) {
-            super(in);
-        }
-
-        @Override
-        public int read() throws IOException {
-            int one = super.read();
-            bytes += one < 0 ? 0 : 1;
-            return one;
-        }
-
-        @Override
-        public int read(byte[] buffer, int from, int length) throws IOException {
-            int count = super.read(buffer, from, length);
-            bytes += Math.max(0, count);
-            return count;
         }
     }
 }

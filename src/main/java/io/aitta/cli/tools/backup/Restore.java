@@ -2,6 +2,10 @@ package io.aitta.cli.tools.backup;
 
 import io.aitta.cli.tools.backup.BackupChain.Link;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
+import io.aitta.cli.tools.transfer.Checkpoint;
+import io.aitta.cli.tools.transfer.Pump;
+import io.aitta.cli.tools.transfer.Totals;
+import io.aitta.cli.tools.transfer.WriteWindow;
 import io.aitta.client.AittaException;
 import io.aitta.common.SlotRange;
 import java.io.IOException;
@@ -26,6 +30,9 @@ import java.util.function.Consumer;
  * threads.
  */
 public final class Restore {
+    private static final int MAX_ROWS = 2_048;
+    private static final int TRIES = 10;
+
     /**
      * The options of a restore.
      *
@@ -77,8 +84,11 @@ public final class Restore {
     /** {@link Long#MAX_VALUE} to restore all changes. */
     private final long untilMillis;
 
-    /** Null until all checks have passed. */
-    private RestoreWindow window;
+    /** Whether all checks have passed. */
+    private boolean isWriting;
+
+    /** Of the tables that are complete. */
+    private Totals totals = Totals.NONE;
 
     private int done;
     private int total;
@@ -123,12 +133,12 @@ public final class Restore {
         }
         // The cluster may reject a table, so all are created or altered before any loses its data.
         var restored = plans.stream().map(this::prepare).toList();
-        window = new RestoreWindow(target::write, clock);
+        isWriting = true;
         total = plans.stream().mapToInt(plan -> plan.partitions().size()).sum();
         for (Plan plan : plans) {
-            write(plan);
+            write(plan, clock);
         }
-        return new Result(manifest.number(), restored, window.rows(), window.bytes(), window.expired());
+        return new Result(manifest.number(), restored, totals.written(), totals.bytes(), totals.leftOut());
     }
 
     private Manifest manifest(BackupChain chain, List<Manifest> manifests) throws IOException {
@@ -191,15 +201,15 @@ public final class Restore {
     private void dryRun(List<Plan> plans, InstantSource clock) throws IOException {
         var keyBytes = new AtomicInteger(1);
         var valueBytes = new AtomicInteger();
-        var measuring = new RestoreWindow(
-                (table, row) -> {
+        var measuring = BackupRows.expiring(
+                row -> {
                     keyBytes.accumulateAndGet(row.key().size(), Math::max);
                     valueBytes.accumulateAndGet(row.largestItemBytes(), Math::max);
                     return CompletableFuture.completedStage(true);
                 },
                 clock);
         for (Plan plan : plans) {
-            replay(plan, measuring, () -> {}, () -> {});
+            pump(plan, measuring, now -> {}, () -> {});
         }
         for (Plan plan : plans) {
             if (plan.exists()) {
@@ -229,7 +239,7 @@ public final class Restore {
         return new Restored(table.name(), plan.as(), partitions, replicas, table.replicas());
     }
 
-    private void write(Plan plan) throws IOException {
+    private void write(Plan plan, InstantSource clock) throws IOException {
         checkStopped();
         if (hasValueLimit(plan)) {
             // The limit may have been lowered after larger values were written, so disable it until they are restored.
@@ -239,10 +249,8 @@ public final class Restore {
             if (options.overwrite() && plan.exists()) {
                 target.flush(plan.as());
             }
-            replay(plan, window, this::inform, () -> {
-                done++;
-                inform();
-            });
+            var sink = BackupRows.expiring(row -> target.write(plan.as(), row), clock);
+            totals = totals.plus(pump(plan, sink, now -> inform(totals.plus(now)), () -> done++));
         } finally {
             if (hasValueLimit(plan)) {
                 target.alter(plan.as(), plan.table());
@@ -250,29 +258,37 @@ public final class Restore {
         }
     }
 
-    private void replay(Plan plan, RestoreWindow into, Runnable afterRow, Runnable afterPartition) throws IOException {
-        for (var partition : plan.partitions().entrySet()) {
-            new ChangeReplay(directory, partition.getKey(), untilMillis).run(partition.getValue(), row -> {
-                checkStopped();
-                into.take(plan.as(), row);
-                afterRow.run();
-            });
-            into.settle();
-            afterPartition.run();
-        }
+    /** Any failure aborts it, and it is not resumed: a table with a part of its keys must be overwritten. */
+    private Totals pump(Plan plan, Pump.Sink<BackupRows.Key> sink, Consumer<Totals> afterRow, Runnable afterPartition)
+            throws IOException {
+        var pump = new Pump<BackupRows.Key>(
+                sink,
+                new WriteWindow<>(MAX_ROWS, TRIES),
+                Checkpoint.none(),
+                failure -> {
+                    throw failure.cause().orElseThrow();
+                },
+                afterRow.andThen(now -> checkStopped()));
+        pump.run(new BackupRows(events -> {
+            for (var partition : plan.partitions().entrySet()) {
+                new ChangeReplay(directory, partition.getKey(), untilMillis).run(partition.getValue(), events);
+                afterPartition.run();
+            }
+        }));
+        return pump.totals();
     }
 
     private void checkStopped() {
         if (stopped) {
             throw new BackupException(
-                    window == null
-                            ? "the restore was stopped before it had changed anything"
-                            : "the restore was stopped and is incomplete; --overwrite deletes its data and starts again");
+                    isWriting
+                            ? "the restore was stopped and is incomplete; --overwrite deletes its data and starts again"
+                            : "the restore was stopped before it had changed anything");
         }
     }
 
-    private void inform() {
-        listener.accept(new State(done, total, window.rows(), window.bytes()));
+    private void inform(Totals now) {
+        listener.accept(new State(done, total, now.written(), now.bytes()));
     }
 
     /** Reads the cluster's time once, and advances it by the monotonic clock. */

@@ -1,56 +1,53 @@
 package io.aitta.cli.tools.transfer;
 
-import com.google.protobuf.ByteString;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 
 /**
- * The destination of an export. For a file, a {@link Sidecar} stores the position from which the export can be resumed.
- * Resuming truncates the file to that position, because it may end in a partial row.
+ * The sink of an export. A resumed export truncates the file to the size in its checkpoint, because the source repeats the rows
+ * after that, and the last one may be partial. Not thread-safe.
  */
-public final class ExportFile implements AutoCloseable {
-    /**
-     * A position from which an export can be resumed.
-     *
-     * @param what see {@link #begin}
-     * @param cursor the scan cursor from which to continue; empty to start from the beginning of the table
-     */
-    record Progress(String what, long rows, long offset, byte[] cursor) {}
+public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
+    private static final int BUFFER_BYTES = 64 << 10;
 
     private final OutputStream out;
-    /** The file that {@code out} writes to. Null, as is the sidecar, if the export cannot be resumed. */
+    /** The file that {@code out} writes to; null for a stream. */
     private final FileChannel file;
 
-    private final Sidecar<Progress> sidecar;
-    private final Progress start;
-    private long offset;
+    private final RowFormat format;
+    private final Checkpoint checkpoint;
+    private ByteArrayOutputStream buffer = new ByteArrayOutputStream();
+    private long flushedBytes;
 
-    private ExportFile(OutputStream out, FileChannel file, Sidecar<Progress> sidecar, Progress start) {
+    private ExportFile(OutputStream out, FileChannel file, RowFormat format, Checkpoint checkpoint) {
         this.out = out;
         this.file = file;
-        this.sidecar = sidecar;
-        this.start = start;
-        this.offset = start.offset();
+        this.format = format;
+        this.checkpoint = checkpoint;
+        flushedBytes = checkpoint.state().sinkBytes();
+        if (flushedBytes == 0) {
+            buffer.writeBytes(format.header());
+        }
     }
 
-    private ExportFile(FileChannel file, Sidecar<Progress> sidecar, Progress start) {
-        this(Channels.newOutputStream(file), file, sidecar, start);
-    }
-
-    /** Returns the path of the file's sidecar. */
+    /** Returns the path of the file's checkpoint. */
     public static Path sidecarOf(Path file) {
         return file.resolveSibling(file.getFileName() + ".progress");
     }
 
     /** Exports to a stream, which is not closed. Such an export cannot be resumed. */
-    public static ExportFile to(OutputStream stream) {
-        return new ExportFile(stream, null, null, new Progress("", 0, 0, new byte[0]));
+    public static ExportFile to(OutputStream stream, RowFormat format) {
+        return new ExportFile(stream, null, format, Checkpoint.none());
     }
 
     /**
@@ -58,22 +55,15 @@ public final class ExportFile implements AutoCloseable {
      *
      * @param what describes the exported rows and their format. An export can only be resumed with the same description
      */
-    public static ExportFile begin(Path file, String what) throws IOException {
-        var start = new Progress(what, 0, 0, new byte[0]);
+    public static ExportFile begin(Path file, RowFormat format, String what) throws IOException {
         if (Files.isRegularFile(file) || Files.isDirectory(file)) {
-            // Fail before a sidecar declares the old file incomplete.
+            // Fail before a checkpoint declares the old file incomplete.
             FileChannel.open(file, StandardOpenOption.WRITE).close();
         }
-        // Write the sidecar first, so that a file without one is always complete.
-        sidecar(file).write(start);
-        return new ExportFile(
-                FileChannel.open(
-                        file,
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.WRITE,
-                        StandardOpenOption.TRUNCATE_EXISTING),
-                sidecar(file),
-                start);
+        // Write the checkpoint first, so that a file without one is always complete.
+        var checkpoint = Checkpoint.begin(sidecarOf(file), what);
+        checkpoint.save();
+        return open(file, format, checkpoint);
     }
 
     /**
@@ -82,69 +72,66 @@ public final class ExportFile implements AutoCloseable {
      * @return empty if there is no export to resume
      * @throws IOException if the file cannot be opened, belongs to another export, or has become shorter
      */
-    public static Optional<ExportFile> resume(Path file, String what) throws IOException {
-        Optional<Progress> progress = sidecar(file).read();
-        if (progress.isEmpty()) {
+    public static Optional<ExportFile> resume(Path file, RowFormat format, String what) throws IOException {
+        var checkpoint = Checkpoint.resume(
+                sidecarOf(file),
+                what,
+                other -> "'" + file + "' was started as " + other + "; it cannot be continued as " + what);
+        if (checkpoint.isEmpty()) {
             return Optional.empty();
         }
-        Progress before = progress.get();
-        if (!what.equals(before.what())) {
-            throw new IOException(
-                    "'" + file + "' was started as " + before.what() + "; it cannot be continued as " + what);
-        }
+        long written = checkpoint.get().state().sinkBytes();
         long there = Files.exists(file) ? Files.size(file) : 0;
-        if (there < before.offset()) {
-            throw new IOException("'" + file + "' has " + there + " bytes, but " + before.offset()
+        if (there < written) {
+            throw new IOException("'" + file + "' has " + there + " bytes, but " + written
                     + " were written; the export cannot be continued");
         }
-        if (before.offset() < 0 || before.cursor() == null) {
-            throw sidecar(file).corrupt();
-        }
+        return Optional.of(open(file, format, checkpoint.get()));
+    }
+
+    private static ExportFile open(Path file, RowFormat format, Checkpoint checkpoint) throws IOException {
+        long size = checkpoint.state().sinkBytes();
         var channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-        channel.truncate(before.offset());
-        channel.position(before.offset());
-        return Optional.of(new ExportFile(channel, sidecar(file), before));
+        channel.truncate(size).position(size);
+        return new ExportFile(Channels.newOutputStream(channel), channel, format, checkpoint);
     }
 
-    private static Sidecar<Progress> sidecar(Path file) {
-        return new Sidecar<>(sidecarOf(file), Progress.class);
+    public Checkpoint checkpoint() {
+        return checkpoint;
     }
 
-    /** The scan cursor from which to continue; empty to start from the beginning of the table. */
-    ByteString cursor() {
-        return ByteString.copyFrom(start.cursor());
+    /** The size of the file so far. */
+    public long bytes() {
+        return flushedBytes + buffer.size();
     }
 
-    /** The number of rows that the file had at the start. */
-    long rows() {
-        return start.rows();
-    }
-
-    /** The size of the file so far, in bytes. */
-    long offset() {
-        return offset;
-    }
-
-    void write(byte[] bytes) throws IOException {
-        out.write(bytes);
-        offset += bytes.length;
-    }
-
-    /** Stores the current position, so that the export can be resumed from it. */
-    void saveProgress(long rows, ByteString cursor) throws IOException {
-        if (sidecar != null) {
-            // Fsync the data first, so that the sidecar never points past it after a power failure.
-            file.force(false);
-            sidecar.write(new Progress(start.what(), rows, offset, cursor.toByteArray()));
+    @Override
+    public CompletionStage<Boolean> write(Object origin, Row row) {
+        try {
+            format.write(row, buffer);
+            if (buffer.size() >= BUFFER_BYTES) {
+                flush();
+            }
+            return CompletableFuture.completedFuture(true);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
-    /** Completes the export. */
-    void complete() throws IOException {
+    @Override
+    public long flush() throws IOException {
+        buffer.writeTo(out);
         out.flush();
+        flushedBytes += buffer.size();
+        // A new one, so that a large row does not keep its memory.
+        buffer = new ByteArrayOutputStream();
+        return flushedBytes;
+    }
+
+    @Override
+    public void sync() throws IOException {
         if (file != null) {
             file.force(true);
-            sidecar.delete();
         }
     }
 

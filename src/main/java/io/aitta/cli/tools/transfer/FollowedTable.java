@@ -115,7 +115,7 @@ final class FollowedTable {
                 throw lost();
             } else if (failure == null) {
                 confirmed = Math.max(confirmed, writes.get(writes.size() - 1).position);
-            } else if (!RedisImport.BAD_KEY.contains(failure.reason())) {
+            } else if (!RowWriter.BAD_KEY.contains(failure.reason())) {
                 throw failure;
             } else if (writes.size() == 1) {
                 onRejected.accept(writes.get(0), failure.getMessage());
@@ -127,7 +127,7 @@ final class FollowedTable {
 
     /** Finds the write that is at fault, unless they exceed a limit only together. */
     private void sendInHalves(List<Write> writes) {
-        var window = new WriteWindow<RedisReply>(1, RedisImport.TRIES);
+        var window = new WriteWindow<RedisReply>(1, Pump.TRIES);
         send(window, writes.subList(0, writes.size() / 2));
         send(window, writes.subList(writes.size() / 2, writes.size()));
         window.settle();

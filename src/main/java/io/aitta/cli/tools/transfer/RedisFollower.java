@@ -5,6 +5,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.cli.tools.transfer.FollowedTable.Write;
 import io.aitta.client.AittaException;
+import io.aitta.client.AittaTable;
 import io.aitta.kv.Element;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.rdb.RdbFile;
@@ -43,6 +44,24 @@ public final class RedisFollower {
 
     private static final String START_AGAIN = "; flush the tables and start again without --resume";
 
+    /** The destination of the keys, and of the reports about them. */
+    public interface Target {
+        String tableOf(int database);
+
+        /** Creates the table if it is missing. */
+        AittaTable open(String table);
+
+        /** Reports a key that is missing from the table, or incomplete. */
+        void failed(int database, ByteString key, String problem);
+
+        void progressed(long keys, long bytes, long totalKeys);
+
+        /** @param lag says how far the tables are behind Redis */
+        void followed(long changes, String lag);
+
+        void warn(String sentence);
+    }
+
     /** The import cannot continue as it is. The message says what to do. */
     public static final class Failure extends RuntimeException {
         private static final long serialVersionUID = 1L;
@@ -76,10 +95,10 @@ public final class RedisFollower {
             boolean finished) {}
 
     private final RedisAddress address;
-    private final RedisImport.Target target;
+    private final Target target;
     private final Sidecar<Progress> sidecar;
     private final boolean skipsFailures;
-    private final WriteWindow<RedisReply> window = new WriteWindow<>(MAX_TABLES_AT_ONCE, RedisImport.TRIES);
+    private final WriteWindow<RedisReply> window = new WriteWindow<>(MAX_TABLES_AT_ONCE, Pump.TRIES);
     private final Map<Integer, FollowedTable> tables = new TreeMap<>();
 
     private String run = UUID.randomUUID().toString();
@@ -100,7 +119,7 @@ public final class RedisFollower {
     private volatile boolean stopped;
 
     /** @param skipsFailures whether to report and leave out what the tables cannot apply, instead of stopping there */
-    public RedisFollower(RedisAddress address, RedisImport.Target target, Path progressFile, boolean skipsFailures) {
+    public RedisFollower(RedisAddress address, Target target, Path progressFile, boolean skipsFailures) {
         this.address = address;
         this.target = target;
         this.skipsFailures = skipsFailures;
@@ -119,12 +138,12 @@ public final class RedisFollower {
      * @throws AittaException if the cluster fails
      * @throws Failure otherwise
      */
-    public TableImport.Result run(boolean resume) throws IOException {
+    public ImportResult run(boolean resume) throws IOException {
         return run(resume ? sidecar.read().orElse(null) : null, false);
     }
 
     /** Resumes, follows until the writers have stopped, and makes the tables ordinary ones. Throws as {@link #run} does. */
-    public TableImport.Result finish() throws IOException {
+    public ImportResult finish() throws IOException {
         return run(
                 sidecar.read()
                         .orElseThrow(
@@ -134,7 +153,7 @@ public final class RedisFollower {
                 true);
     }
 
-    private TableImport.Result run(Progress progress, boolean finishes) throws IOException {
+    private ImportResult run(Progress progress, boolean finishes) throws IOException {
         try {
             if (progress != null) {
                 restore(progress);
@@ -149,7 +168,7 @@ public final class RedisFollower {
         } catch (CancellationException stop) {
             return result(false);
         } catch (JedisException e) {
-            throw new IOException(Throwables.getRootCause(e).getMessage(), e);
+            throw RedisRows.failure(e);
         }
     }
 
@@ -177,8 +196,8 @@ public final class RedisFollower {
         savedNanos = System.nanoTime();
     }
 
-    private TableImport.Result result(boolean complete) {
-        return new TableImport.Result(applied.changes, Math.max(0, applied.changes - failed), 0, failed, complete);
+    private ImportResult result(boolean complete) {
+        return new ImportResult(applied.changes, Math.max(0, applied.changes - failed), 0, failed, complete);
     }
 
     // ---- the source ---------------------------------------------------------------------------------------------

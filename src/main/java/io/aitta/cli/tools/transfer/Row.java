@@ -31,6 +31,11 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         this(key, ValueType.VALUE_TYPE_STRING, 0, List.of(new Element(List.of(value))), remainingMillis);
     }
 
+    /** Returns this row with another time to live, which must be positive. */
+    public Row expiringAfter(long millis) {
+        return new Row(key, type, offset, elements, OptionalLong.of(millis));
+    }
+
     boolean isString() {
         return type == ValueType.VALUE_TYPE_STRING;
     }

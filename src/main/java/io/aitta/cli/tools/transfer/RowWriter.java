@@ -16,7 +16,7 @@ import io.aitta.proto.v1.RedisReply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -24,7 +24,18 @@ import java.util.concurrent.CompletionStage;
  * Writes rows into a table. The rows of a key must be written one after the other. If one of them is not written,
  * the later ones are left out, so that they are not mixed into another value. Thread-safe.
  */
-public final class RowWriter implements TableImport.Writer {
+public final class RowWriter implements Pump.Sink<Object> {
+    /** Errors that concern only one key. */
+    public static final Set<ErrorReason> BAD_KEY = Set.of(
+            ErrorReason.EMPTY_KEY,
+            ErrorReason.KEY_TOO_LARGE,
+            ErrorReason.VALUE_TOO_LARGE,
+            ErrorReason.REQUEST_TOO_LARGE,
+            ErrorReason.RESPONSE_TOO_LARGE,
+            ErrorReason.REQUEST_TOO_SLOW,
+            ErrorReason.MALFORMED_REQUEST,
+            ErrorReason.WRONG_TYPE);
+
     /** No cluster can be set to take a larger value. */
     private static final int MAX_VALUE_BYTES = SizeLimits.MAX_REQUEST / 4;
 
@@ -53,7 +64,7 @@ public final class RowWriter implements TableImport.Writer {
     }
 
     @Override
-    public CompletionStage<Boolean> write(Row row) {
+    public CompletionStage<Boolean> write(Object origin, Row row) {
         if (row.isString()) {
             return write(table, row, ifAbsent);
         }
@@ -80,12 +91,7 @@ public final class RowWriter implements TableImport.Writer {
             return write(table, row, ifAbsent);
         }
         long left = row.remainingMillis().getAsLong() - elapsedMillis;
-        return left <= 0
-                ? CompletableFuture.completedStage(false)
-                : write(
-                        table,
-                        new Row(row.key(), row.type(), row.offset(), row.elements(), OptionalLong.of(left)),
-                        ifAbsent);
+        return left <= 0 ? CompletableFuture.completedStage(false) : write(table, row.expiringAfter(left), ifAbsent);
     }
 
     /** Writes one row, which is idempotent. The result is false if its key was kept, or has expired since its first row. */

@@ -69,6 +69,16 @@ public final class WriteWindow<T> {
                                 : CompletableFuture.failedStage(failure));
     }
 
+    /** Runs an action when the results of all writes so far have been delivered, which may be at once. */
+    void afterPending(Runnable action) {
+        if (pending.isEmpty()) {
+            action.run();
+        } else {
+            var last = pending.removeLast();
+            pending.add(new Pending<>(last.bytes, last.write, last.outcome, last.then.andThen((result, failure) -> action.run())));
+        }
+    }
+
     void awaitCapacity(long bytes) {
         while (!pending.isEmpty() && (pending.size() >= maxWrites || pendingBytes + bytes > MAX_BYTES)) {
             settleFirst();

@@ -1,6 +1,15 @@
 /**
- * Exports tables to files and imports them, with bounded memory. Progress is saved in a sidecar file, so that both can
- * be resumed. Start with {@link io.aitta.cli.tools.transfer.TableExport} and
- * {@link io.aitta.cli.tools.transfer.TableImport}; {@code RowFormat} defines the file formats.
+ * Moves rows with bounded memory. Start with {@link io.aitta.cli.tools.transfer.Pump}, which has the window, the order, the
+ * counts and the {@link io.aitta.cli.tools.transfer.Checkpoint} for all of these:
+ *
+ * <pre>
+ *   import FILE       FileRows   -&gt; RowWriter
+ *   import redis://   RedisRows  -&gt; RowWriter
+ *   export            TableRows  -&gt; ExportFile
+ *   restore           BackupRows -&gt; RestoreTarget    (in the package backup)
+ * </pre>
+ *
+ * <p>{@code RowFormat} defines the file formats. {@link io.aitta.cli.tools.transfer.RedisFollower} is no pump: its writes are
+ * not idempotent, so each table stores its own position, in the same operation as the changes.
  */
 package io.aitta.cli.tools.transfer;

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
+import io.aitta.cli.tools.transfer.Checkpoint;
+import io.aitta.cli.tools.transfer.Pump;
+import io.aitta.cli.tools.transfer.Totals;
 import io.aitta.common.ApiEnums;
 import io.aitta.kv.KeySpan;
 import io.aitta.proto.v1.Event;
@@ -68,8 +71,8 @@ class ReplayedRowsTest extends SingleNodeFixture {
                         .setExpiresAtMillis(3_600_000)
                         .build()))
                 .isTrue();
-        var window = restoreAt(4_000);
-        assertThat(window.rows()).isEqualTo(1);
+        var totals = restoreAt(4_000);
+        assertThat(totals.written()).isEqualTo(1);
         assertThat(BackupFixture.records("default", 0))
                 .flatMap(record -> record.getEvents().getEventsList())
                 .flatMap(Event::getFieldsList)
@@ -87,17 +90,25 @@ class ReplayedRowsTest extends SingleNodeFixture {
     void aKeyIsRestoredUntilTheMillisecondBeforeItExpires() throws Exception {
         rows.set(event(Event.Kind.KIND_SET, "expired").setExpiresAtMillis(4_000).build());
         rows.set(event(Event.Kind.KIND_SET, "alive").setExpiresAtMillis(4_001).build());
-        var window = restoreAt(4_000);
-        assertThat(window.rows()).isEqualTo(1);
-        assertThat(window.expired()).isEqualTo(1);
+        var totals = restoreAt(4_000);
+        assertThat(totals.written()).isEqualTo(1);
+        assertThat(totals.leftOut()).isEqualTo(1);
     }
 
-    private RestoreWindow restoreAt(long millis) throws Exception {
+    private Totals restoreAt(long millis) throws Exception {
         var target = new RestoreTarget.ClientTarget(aitta.client(), BackupFixture.TIMEOUT);
-        var window = new RestoreWindow(target::write, Clock.fixed(Instant.ofEpochMilli(millis), ZoneOffset.UTC));
-        rows.forEach(row -> window.take("default", row));
-        window.settle();
-        return window;
+        var clock = Clock.fixed(Instant.ofEpochMilli(millis), ZoneOffset.UTC);
+        var sink = BackupRows.expiring(row -> target.write("default", row), clock);
+        var pump = new Pump<BackupRows.Key>(sink, Checkpoint.none(), failure -> false, totals -> {});
+        var events = new ArrayList<Event>();
+        rows.forEach(events::add);
+        var source = new BackupRows(into -> {
+            for (Event event : events) {
+                into.row(event);
+            }
+        });
+        assertThat(pump.run(source)).isTrue();
+        return pump.totals();
     }
 
     private List<String> told() throws Exception {

@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.OptionalLong;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,36 +25,50 @@ class ExportFileTest {
     @BeforeEach
     void interrupted() throws IOException {
         file = directory.resolve("rows");
-        try (var export = ExportFile.begin(file, WHAT)) {
-            export.write(new byte[] {1, 2, 3});
-            export.saveProgress(1, ByteString.copyFromUtf8("there"));
-            export.write(new byte[] {4});
+        try (var export = ExportFile.begin(file, RowFormat.JSONL, WHAT)) {
+            var pump = new Pump<>(export, export.checkpoint(), failure -> false, totals -> {});
+            pump.run((from, into) -> {
+                into.write(1, row("a"));
+                into.reached(0, ByteString.copyFromUtf8("there"));
+                into.write(2, row("b"));
+                into.stop();
+                into.write(3, row("c"));
+            });
         }
+    }
+
+    private static Row row(String key) {
+        return new Row(ByteString.copyFromUtf8(key), ByteString.EMPTY, OptionalLong.empty());
+    }
+
+    private static String line(String key) {
+        return "{\"key\":\"" + key + "\",\"value\":\"\",\"encoding\":\"utf-8\"}\n";
     }
 
     @Test
     void anExportResumesAtItsLastSavedPosition() throws IOException {
-        try (var export = ExportFile.resume(file, WHAT).orElseThrow()) {
-            assertThat(export.cursor().toStringUtf8()).isEqualTo("there");
-            assertThat(export.rows()).isEqualTo(1);
-            assertThat(file).hasBinaryContent(new byte[] {1, 2, 3});
+        try (var export = ExportFile.resume(file, RowFormat.JSONL, WHAT).orElseThrow()) {
+            assertThat(export.checkpoint().state().cursor()).asString().isEqualTo("there");
+            assertThat(export.checkpoint().state().totals().rows()).isEqualTo(1);
+            assertThat(file).content().isEqualTo(line("a"));
         }
     }
 
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "{'what':'all rows','rows':1,'offset':3,'cursor':'!'}",
-                "{'what':'all rows','rows':1,'offset':3}",
-                "{'what':'all rows','rows':1,'offset':-3,'cursor':'dGhlcmU='}",
+                "{'what':'all rows','totals':{},'sinkBytes':3,'cursor':'!'}",
+                "{'what':'all rows','totals':{},'sinkBytes':3}",
+                "{'what':'all rows','totals':{},'sinkBytes':-3,'cursor':'dGhlcmU='}",
+                "{'what':'all rows','sinkBytes':3,'cursor':'dGhlcmU='}",
                 "[]",
                 "{"
             })
     void corruptProgressIsRejectedAndTheFileStaysAsItIs(String progress) throws IOException {
         Files.writeString(ExportFile.sidecarOf(file), progress.replace('\'', '"'));
-        assertThatThrownBy(() -> ExportFile.resume(file, WHAT))
+        assertThatThrownBy(() -> ExportFile.resume(file, RowFormat.JSONL, WHAT))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining(ExportFile.sidecarOf(file).toString());
-        assertThat(file).hasBinaryContent(new byte[] {1, 2, 3, 4});
+        assertThat(file).content().isEqualTo(line("a") + line("b"));
     }
 }

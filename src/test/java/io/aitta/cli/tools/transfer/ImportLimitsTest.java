@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ImportLimitsTest {
     private static final Duration DEADLINE = Duration.ofSeconds(30);
 
-    private final List<TableImport.Failure> failures = new ArrayList<>();
+    private final List<Pump.Failure<FileRows.Line>> failures = new ArrayList<>();
     private OpenServer open;
     private AittaClient client;
 
@@ -93,32 +93,38 @@ class ImportLimitsTest {
         var tries = new AtomicInteger();
         run(
                 1,
-                row -> CompletableFuture.failedFuture(
+                (line, row) -> CompletableFuture.failedFuture(
                         tries.incrementAndGet() == 1
                                 ? new AittaException.OutcomeUnknown("the primary was lost")
                                 : new AittaException.Unavailable(ErrorReason.NO_QUORUM, "no majority")));
-        assertThat(failures.get(0).failure().orElseThrow()).isInstanceOf(AittaException.OutcomeUnknown.class);
+        assertThat(failures.get(0).cause().orElseThrow()).isInstanceOf(AittaException.OutcomeUnknown.class);
     }
 
     private void assertImported(int rows) throws IOException {
         var table = client.table("default");
         long begun = System.nanoTime();
-        var result = run(rows, row -> table.set(row.key(), row.value()).thenApply(version -> true));
+        var result = run(rows, (line, row) -> table.set(row.key(), row.value()).thenApply(version -> true));
         assertThat(result.written())
                 .as(result + " after " + (System.nanoTime() - begun) / 1_000_000 + " ms, "
                         + failures.stream().findFirst())
                 .isEqualTo(rows);
     }
 
-    private TableImport.Result run(int rows, TableImport.Writer writer) throws IOException {
+    private Totals run(int rows, Pump.Sink<FileRows.Line> writer) throws IOException {
         var file = new StringBuilder();
         for (int i = 0; i < rows; i++) {
             file.append("{\"key\":\"k").append(i).append("\",\"value\":\"v\"}\n");
         }
-        return new TableImport(writer, false, Optional.empty(), "default", failures::add, done -> {})
-                .run(
-                        new ByteArrayInputStream(file.toString().getBytes(StandardCharsets.UTF_8)),
-                        RowFormat.JSONL,
-                        false);
+        var pump = new Pump<FileRows.Line>(
+                writer,
+                Checkpoint.none(),
+                failure -> {
+                    failures.add(failure);
+                    return false;
+                },
+                totals -> {});
+        var in = new ByteArrayInputStream(file.toString().getBytes(StandardCharsets.UTF_8));
+        pump.run(new FileRows(in, RowFormat.JSONL));
+        return pump.totals();
     }
 }

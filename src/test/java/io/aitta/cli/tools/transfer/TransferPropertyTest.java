@@ -11,6 +11,8 @@ import io.aitta.client.VersionedValue;
 import io.aitta.proto.v1.ValueType;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -23,6 +25,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Combinators;
@@ -86,7 +89,7 @@ class TransferPropertyTest {
     }
 
     /** Returns pages of three rows, and throws {@link Killed} after {@code left[0]} pages. */
-    private static TableExport.Pages pages(TreeMap<ByteString, VersionedValue> table, int[] left) {
+    private static Function<ByteString, CompletionStage<ScanPage>> pages(TreeMap<ByteString, VersionedValue> table, int[] left) {
         return cursor -> {
             if (left[0]-- == 0) {
                 throw new Killed();
@@ -103,11 +106,30 @@ class TransferPropertyTest {
         };
     }
 
-    private void export(TableExport.Pages pages, RowFormat format, boolean resume, long saveIntervalNanos)
+    private void export(Function<ByteString, CompletionStage<ScanPage>> pages, RowFormat format, boolean resume, long saveIntervalNanos)
             throws IOException {
-        try (var out = resume ? ExportFile.resume(file, "all").orElseThrow() : ExportFile.begin(file, "all")) {
-            assertThat(new TableExport(pages, null, format, out, told -> {}, saveIntervalNanos).run())
-                    .isTrue();
+        try (var out = resume
+                ? ExportFile.resume(file, format, "all").orElseThrow()
+                : ExportFile.begin(file, format, "all")) {
+            var checkpoint = out.checkpoint().every(Duration.ofNanos(saveIntervalNanos));
+            // A killed process does not save its checkpoint once more.
+            byte[][] saved = {Files.readAllBytes(ExportFile.sidecarOf(file))};
+            var source = new TableRows(pages.compose(cursor -> remember(saved, cursor)), null);
+            try {
+                assertThat(new Pump<>(out, checkpoint, failure -> false, totals -> {}).run(source)).isTrue();
+            } catch (Killed e) {
+                Files.write(ExportFile.sidecarOf(file), saved[0]);
+                throw e;
+            }
+        }
+    }
+
+    private ByteString remember(byte[][] saved, ByteString cursor) {
+        try {
+            saved[0] = Files.readAllBytes(ExportFile.sidecarOf(file));
+            return cursor;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
@@ -115,7 +137,7 @@ class TransferPropertyTest {
      * Stores rows in memory, and throws {@link Killed} after {@code left} rows. The row in progress may be stored or
      * not.
      */
-    private final class Target implements TableImport.Writer {
+    private final class Target implements Pump.Sink<FileRows.Line> {
         final Map<ByteString, VersionedValue> rows = new TreeMap<>(ByteString.unsignedLexicographicalComparator());
         final Random random;
         int left;
@@ -126,7 +148,7 @@ class TransferPropertyTest {
         }
 
         @Override
-        public CompletionStage<Boolean> write(Row row) {
+        public CompletionStage<Boolean> write(FileRows.Line line, Row row) {
             boolean isKilled = left-- == 0;
             if (!isKilled || random.nextBoolean()) {
                 var life = row.remainingMillis();
@@ -168,47 +190,49 @@ class TransferPropertyTest {
         var target = new Target(random, random.nextInt(40));
         for (boolean again = false; ; again = true) {
             try (var in = Files.newInputStream(file)) {
-                var result = importer(target).run(in, format, again);
-                assertThat(result.complete()).isTrue();
-                assertThat(result.failed()).isZero();
-                assertThat(result.rows()).isEqualTo(source.size());
+                var totals = importAll(target, in, format, again);
+                assertThat(totals.failed()).isZero();
+                assertThat(totals.rows()).isEqualTo(source.size());
                 break;
             } catch (Killed e) {
                 target.left = -1;
             }
         }
         assertThat(target.rows).isEqualTo(source);
-        assertThat(TableImport.sidecarOf(file)).doesNotExist();
+        assertThat(FileRows.sidecarOf(file)).doesNotExist();
     }
 
-    private TableImport importer(TableImport.Writer writer) {
-        return new TableImport(writer, false, Optional.of(TableImport.sidecarOf(file)), "t", failure -> {}, rows -> {});
+    private Totals importAll(Pump.Sink<FileRows.Line> sink, InputStream in, RowFormat format, boolean resume) throws IOException {
+        var checkpoint = FileRows.checkpoint(FileRows.sidecarOf(file), "t", resume);
+        var pump = new Pump<FileRows.Line>(sink, checkpoint, failure -> false, totals -> {});
+        assertThat(pump.run(new FileRows(in, format))).isTrue();
+        return pump.totals();
     }
 
     @Example
     void anInterruptAbortsTheWaitForAWriteAndTheImportCanBeResumed() throws IOException {
         byte[] text = "{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"2\"}\n".getBytes();
-        var hanging = importer(row -> row.key().toStringUtf8().equals("a")
+        Pump.Sink<FileRows.Line> hanging = (line, row) -> row.key().toStringUtf8().equals("a")
                 ? CompletableFuture.completedFuture(true)
-                : new CompletableFuture<>());
+                : new CompletableFuture<>();
         Thread.currentThread().interrupt();
-        assertThatThrownBy(() -> hanging.run(new ByteArrayInputStream(text), RowFormat.JSONL, false))
+        assertThatThrownBy(() -> importAll(hanging, new ByteArrayInputStream(text), RowFormat.JSONL, false))
                 .isInstanceOf(AittaException.OutcomeUnknown.class)
                 .hasMessageContaining("interrupted");
 
         var target = new Target(new Random(), -1);
-        var result = importer(target).run(new ByteArrayInputStream(text), RowFormat.JSONL, true);
+        var result = importAll(target, new ByteArrayInputStream(text), RowFormat.JSONL, true);
         assertThat(result.rows()).isEqualTo(2);
         assertThat(target.rows).containsOnlyKeys(ByteString.copyFromUtf8("b"));
     }
 
     @Example
     void anExportOfOtherRowsIsNotResumed() throws IOException {
-        ExportFile.begin(file, "table a").close();
-        assertThatThrownBy(() -> ExportFile.resume(file, "table b"))
+        ExportFile.begin(file, RowFormat.JSONL, "table a").close();
+        assertThatThrownBy(() -> ExportFile.resume(file, RowFormat.JSONL, "table b"))
                 .hasMessageContaining("was started as table a; it cannot be continued as table b");
         Files.delete(ExportFile.sidecarOf(file));
-        assertThat(ExportFile.resume(file, "table a")).isEmpty();
+        assertThat(ExportFile.resume(file, RowFormat.JSONL, "table a")).isEmpty();
     }
 
     @Example
@@ -219,8 +243,7 @@ class TransferPropertyTest {
         for (int i = 0; i < 40; i++) {
             text.append("{\"key\":\"k" + i % 3 + "\",\"value\":\"" + i + "\"}\n");
         }
-        var work = new TableImport(
-                row -> {
+        Pump.Sink<FileRows.Line> sink = (line, row) -> {
                     // Two concurrent writes of one key could be applied in the wrong order. There are three keys.
                     assertThat(late.stream().filter(future -> !future.isDone()).count())
                             .isLessThan(3);
@@ -229,13 +252,8 @@ class TransferPropertyTest {
                     written.put(row.key().toStringUtf8(), row.value().toStringUtf8());
                     CompletableFuture.delayedExecutor(1, TimeUnit.MILLISECONDS).execute(() -> future.complete(true));
                     return future;
-                },
-                false,
-                Optional.empty(),
-                "t",
-                failure -> {},
-                rows -> {});
-        var result = work.run(new ByteArrayInputStream(text.toString().getBytes()), RowFormat.JSONL, false);
+                };
+        var result = importAll(sink, new ByteArrayInputStream(text.toString().getBytes()), RowFormat.JSONL, false);
         assertThat(result.written()).isEqualTo(40);
         assertThat(written).isEqualTo(Map.of("k0", "39", "k1", "37", "k2", "38"));
     }

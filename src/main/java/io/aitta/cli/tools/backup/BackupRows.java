@@ -1,0 +1,90 @@
+package io.aitta.cli.tools.backup;
+
+import com.google.protobuf.ByteString;
+import io.aitta.cli.tools.transfer.Checkpoint;
+import io.aitta.cli.tools.transfer.Pump;
+import io.aitta.cli.tools.transfer.Row;
+import io.aitta.cli.tools.transfer.RowSplitter;
+import io.aitta.kv.ElementCodec;
+import io.aitta.proto.v1.Event;
+import java.io.IOException;
+import java.time.InstantSource;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/** The keys of one table in a backup. The stored rows of a collection are decoded into elements. Not thread-safe. */
+final class BackupRows implements Pump.Source<BackupRows.Key> {
+    /** The origin of rows. They have no time to live yet, because that depends on when they are sent. */
+    record Key(ByteString name, OptionalLong expiresAtMillis) {
+        static Key of(Event event) {
+            return new Key(
+                    event.getKey(),
+                    event.hasExpiresAtMillis() ? OptionalLong.of(event.getExpiresAtMillis()) : OptionalLong.empty());
+        }
+    }
+
+    /** Produces the events of a table, as {@link ChangeReplay} does for a partition. */
+    @FunctionalInterface
+    interface Replay {
+        void into(ChangeReplay.Rows events) throws IOException;
+    }
+
+    private final Replay replay;
+
+    /** The collection whose rows are arriving; null if there is none. */
+    private Event collection;
+
+    private ElementCodec codec;
+    private RowSplitter parts;
+
+    BackupRows(Replay replay) {
+        this.replay = replay;
+    }
+
+    /**
+     * Returns a sink that gives each row the rest of its time to live, and leaves it out if there is none.
+     *
+     * @param clock the cluster's time
+     */
+    static Pump.Sink<Key> expiring(Function<Row, CompletionStage<Boolean>> writer, InstantSource clock) {
+        return (key, row) -> {
+            if (key.expiresAtMillis.isEmpty()) {
+                return writer.apply(row);
+            }
+            long left = key.expiresAtMillis.getAsLong() - clock.millis();
+            return left <= 0 ? CompletableFuture.completedStage(false) : writer.apply(row.expiringAfter(left));
+        };
+    }
+
+    @Override
+    public void read(Checkpoint.State from, Pump<Key> pump) throws IOException {
+        replay.into(event -> take(event, pump));
+        endCollection();
+    }
+
+    private void take(Event event, Pump<Key> pump) {
+        if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
+            event.getFieldsList().forEach(row -> codec.decode(row.getName(), row.getValue()).ifPresent(parts::add));
+            return;
+        }
+        endCollection();
+        var key = Key.of(event);
+        if (event.getKind() == Event.Kind.KIND_SET) {
+            pump.write(key, new Row(key.name, event.getValue(), OptionalLong.empty()));
+        } else {
+            collection = event;
+            codec = new ElementCodec(event.getType());
+            parts = new RowSplitter(key.name, event.getType(), OptionalLong.empty(), part -> pump.write(key, part));
+        }
+    }
+
+    private void endCollection() {
+        if (collection != null) {
+            codec.decodeMetadata(collection.getValue()).ifPresent(parts::add);
+            parts.flush();
+            collection = null;
+        }
+    }
+}

@@ -1,0 +1,100 @@
+package io.aitta.cli.tools.transfer;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+
+/** The position from which a {@link Pump} can be resumed, and the file that stores it. Not thread-safe. */
+public final class Checkpoint {
+    /**
+     * @param what describes the source and the sink. A run can only be resumed with the same description
+     * @param database the database of Redis that the cursor belongs to; 0 for other sources
+     * @param cursor where the source continues; empty at its beginning, or if the totals say where
+     * @param sinkBytes see {@link Pump.Sink#flush}
+     * @param totals those of the rows before the position
+     */
+    public record State(String what, int database, byte[] cursor, long sinkBytes, Totals totals) {}
+
+    /** Null if nothing is stored. */
+    private final Sidecar<State> file;
+
+    private State state;
+    private boolean hasAdvanced;
+    private long intervalNanos = Duration.ofSeconds(1).toNanos();
+    private long savedNanos = System.nanoTime();
+
+    private Checkpoint(Sidecar<State> file, State state) {
+        this.file = file;
+        this.state = state;
+    }
+
+    /** For a run that cannot be resumed. */
+    public static Checkpoint none() {
+        return new Checkpoint(null, start(""));
+    }
+
+    /** The beginning of the source. Nothing is written yet. */
+    static Checkpoint begin(Path file, String what) {
+        return new Checkpoint(new Sidecar<>(file, State.class), start(what));
+    }
+
+    private static State start(String what) {
+        return new State(what, 0, new byte[0], 0, Totals.NONE);
+    }
+
+    /**
+     * Reads the checkpoint of an earlier run; empty if there is none.
+     *
+     * @param mismatch gets the description of that run, if it is not {@code what}, and returns the error message
+     */
+    static Optional<Checkpoint> resume(Path file, String what, UnaryOperator<String> mismatch) throws IOException {
+        var sidecar = new Sidecar<>(file, State.class);
+        State stored = sidecar.read().orElse(null);
+        if (stored == null) {
+            return Optional.empty();
+        }
+        if (!what.equals(stored.what)) {
+            throw new IOException(mismatch.apply(stored.what));
+        }
+        if (stored.cursor == null || stored.totals == null || stored.sinkBytes < 0) {
+            throw sidecar.corrupt();
+        }
+        return Optional.of(new Checkpoint(sidecar, stored));
+    }
+
+    /** Sets the shortest time between two saves, which is otherwise a second. */
+    Checkpoint every(Duration interval) {
+        intervalNanos = interval.toNanos();
+        return this;
+    }
+
+    public State state() {
+        return state;
+    }
+
+    void advance(int database, ByteString cursor, long sinkBytes, Totals totals) {
+        state = new State(state.what, database, cursor.toByteArray(), sinkBytes, totals);
+        hasAdvanced = true;
+    }
+
+    boolean isDue() {
+        return hasAdvanced && System.nanoTime() - savedNanos >= intervalNanos;
+    }
+
+    void save() throws IOException {
+        if (file != null) {
+            file.write(state);
+        }
+        hasAdvanced = false;
+        savedNanos = System.nanoTime();
+    }
+
+    void delete() throws IOException {
+        if (file != null) {
+            file.delete();
+        }
+    }
+}

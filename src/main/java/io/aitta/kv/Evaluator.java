@@ -423,8 +423,8 @@ public final class Evaluator {
         /** The operation was applied, so it must not appear rejected if its session has expired since. */
         private byte[] fromOwnSession(byte[] encoded) {
             return OperationType.decode(encoded)
-                    .flatMap(operation -> sessions.respond(
-                            operation.getSession(), Operations.checksum(operation), timestampMillis))
+                    .flatMap(operation ->
+                            sessions.respond(operation.getSession(), Operations.checksum(operation), timestampMillis))
                     .filter(outcome -> !rows.parse(Outcome.parser(), outcome).hasRejected())
                     .orElseGet(() -> Rejected.outcome(ErrorReason.OUTCOME_UNKNOWN, "its session has been forgotten")
                             .toByteArray());
@@ -592,7 +592,8 @@ public final class Evaluator {
                 }
                 var outcome = Outcome.newBuilder();
                 OperationType.of(operation).action().run(operation, keys, outcome);
-                return outcome.setPublishedIn(keys.hasPublished() ? position : 0).build();
+                return outcome.setPublishedIn(keys.hasPublished() ? position : 0)
+                        .build();
             } catch (Rejected rejected) {
                 return rejected.outcome();
             } catch (MeteredRows.LimitExceeded exceeded) {

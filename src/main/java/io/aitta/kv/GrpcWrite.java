@@ -156,7 +156,9 @@ public final class GrpcWrite<Q extends Message> {
     public Outcome fastOutcome(Q request) {
         return fastResponse == null
                 ? Outcome.getDefaultInstance()
-                : Outcome.newBuilder().setField(inOutcome, fastResponse.apply(request)).build();
+                : Outcome.newBuilder()
+                        .setField(inOutcome, fastResponse.apply(request))
+                        .build();
     }
 
     public Message response(ResponseHeader header, Outcome outcome) {

@@ -36,9 +36,13 @@ import java.util.OptionalLong;
 record KeyWrites(KeySpace keys, TableSettings table) {
     static final List<GrpcWrite<?>> ALL = List.of(
             ofKey(SetRequest.getDefaultInstance(), GROW, KeyWrites::checkSet, KeyWrites::set)
-                    .ifFast(set -> SetResponse.newBuilder().setApplied(!set.hasCondition()).build()),
+                    .ifFast(set -> SetResponse.newBuilder()
+                            .setApplied(!set.hasCondition())
+                            .build()),
             ofKey(DeleteRequest.getDefaultInstance(), SHRINK, KeyWrites::checkDelete, KeyWrites::delete)
-                    .ifFast(delete -> DeleteResponse.newBuilder().setApplied(!delete.hasCondition()).build()),
+                    .ifFast(delete -> DeleteResponse.newBuilder()
+                            .setApplied(!delete.hasCondition())
+                            .build()),
             ofKey(AppendRequest.getDefaultInstance(), GROW, KeyWrites::checkAppend, KeyWrites::append),
             ofKey(IncrementRequest.getDefaultInstance(), GROW, (request, checks) -> {}, KeyWrites::increment),
             ofKey(ExpireRequest.getDefaultInstance(), SHRINK, KeyWrites::checkExpire, KeyWrites::expire),

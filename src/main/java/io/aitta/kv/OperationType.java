@@ -59,7 +59,8 @@ record OperationType(
                 KindCase.MARKER,
                 operation -> !operation.getMarker().isEmpty(),
                 (operation, keys, outcome) -> outcome.setMarker(true));
-        addKeyless(KindCase.CANCEL, operation -> !operation.getCancel().getLane().isEmpty(), OperationType::neverRun);
+        addKeyless(
+                KindCase.CANCEL, operation -> !operation.getCancel().getLane().isEmpty(), OperationType::neverRun);
         addKeyless(KindCase.POLL, operation -> !operation.getPoll().getLane().isEmpty(), OperationType::neverRun);
         addKeyless(KindCase.KIND_NOT_SET, operation -> false, OperationType::neverRun);
     }
@@ -90,7 +91,8 @@ record OperationType(
     }
 
     private static void deleteRange(Operation operation, KeySpace keys, Outcome.Builder outcome) {
-        var span = new KeySpan(operation.getDeleteRange().getFrom(), operation.getDeleteRange().getTo());
+        var span = new KeySpan(
+                operation.getDeleteRange().getFrom(), operation.getDeleteRange().getTo());
         var deleted = DeleteRangeOutcome.newBuilder();
         if (!span.isEmpty()) {
             keys.deleteRange(span);
@@ -116,7 +118,8 @@ record OperationType(
                 break;
             }
         }
-        outcome.setRemoveExpired(RemoveExpiredOutcome.newBuilder().setRemoved(removed).setLookedAt(lookedAt));
+        outcome.setRemoveExpired(
+                RemoveExpiredOutcome.newBuilder().setRemoved(removed).setLookedAt(lookedAt));
     }
 
     private static void neverRun(Operation operation, KeySpace keys, Outcome.Builder outcome) {

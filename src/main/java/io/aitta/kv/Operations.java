@@ -139,9 +139,7 @@ public final class Operations {
 
     /** What an encoded operation polls for; empty if it is no poll. */
     public static Optional<Wait> pollOf(byte[] encoded) {
-        return OperationType.decode(encoded)
-                .filter(Operation::hasPoll)
-                .map(Operation::getPoll);
+        return OperationType.decode(encoded).filter(Operation::hasPoll).map(Operation::getPoll);
     }
 
     /** Adds fields to an encoded operation. */
@@ -171,7 +169,10 @@ public final class Operations {
     static int checksum(Operation operation) {
         var crc = new CRC32C();
         if (operation.hasDeleteRange()) {
-            addRange(crc, operation.getDeleteRange().getFrom(), operation.getDeleteRange().getTo());
+            addRange(
+                    crc,
+                    operation.getDeleteRange().getFrom(),
+                    operation.getDeleteRange().getTo());
         } else if (operation.hasMarker()) {
             // Checksummed as a range, to distinguish it from an operation on a key with the same bytes.
             addRange(crc, operation.getMarker(), operation.getMarker());

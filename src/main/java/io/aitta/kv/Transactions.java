@@ -80,7 +80,8 @@ final class Transactions {
             case GET, DELETE, INCREMENT, PERSIST -> {}
             case SET -> checks.value(operation.getSet().getValue(), field + ".value");
             case APPEND -> checks.value(operation.getAppend().getValue(), field + ".value");
-            case EXPIRE -> checks.timeToLive(operation.getExpire().getTimeToLiveMillis(), field + ".time_to_live_millis");
+            case EXPIRE ->
+                checks.timeToLive(operation.getExpire().getTimeToLiveMillis(), field + ".time_to_live_millis");
             case KIND_NOT_SET ->
                 checks.reject(
                         ErrorReason.BAD_TRANSACTION,

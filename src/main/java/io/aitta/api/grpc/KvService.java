@@ -98,8 +98,7 @@ record KvService(
         var scans = new ScanService(partitions, routing, limits);
         var ranges = new RangeService(partitions, routing, validator);
         var watches = new WatchService(changes, routing, validator);
-        return call -> new KvService(
-                partitions, reads, writes, batches, redis, scans, ranges, watches, clock, call);
+        return call -> new KvService(partitions, reads, writes, batches, redis, scans, ranges, watches, clock, call);
     }
 
     @Override

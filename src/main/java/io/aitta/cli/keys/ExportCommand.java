@@ -146,7 +146,9 @@ final class ExportCommand extends CliCommand {
             warn(transfer.stoppedAfter(end.rows));
         }
         if (!transfer.isPipe()) {
-            print(() -> end.complete ? "exported " + end.rows + " rows, " + end.bytes + " bytes\n" : "", () -> Json.of(end));
+            print(
+                    () -> end.complete ? "exported " + end.rows + " rows, " + end.bytes + " bytes\n" : "",
+                    () -> Json.of(end));
         }
     }
 

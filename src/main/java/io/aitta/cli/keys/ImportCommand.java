@@ -152,7 +152,8 @@ final class ImportCommand extends CliCommand {
         progress.start();
         var checkpoint = transfer.isPipe()
                 ? Checkpoint.none()
-                : FileRows.checkpoint(progressFile(transfer.path()), "table " + settings().table(), resume);
+                : FileRows.checkpoint(
+                        progressFile(transfer.path()), "table " + settings().table(), resume);
         long size = transfer.isPipe() ? 0 : Files.size(transfer.path());
         var read = new CountingInputStream(in);
         var pump = new Pump<FileRows.Line>(
@@ -235,7 +236,8 @@ final class ImportCommand extends CliCommand {
         private ImportResult copy() throws IOException {
             var writers = new HashMap<Integer, RowWriter>();
             Pump.Sink<RedisRows.Key> tables = (key, row) -> writers.computeIfAbsent(
-                            key.database(), database -> new RowWriter(open(tableOf(database)), ifAbsent, transfer.resume()))
+                            key.database(),
+                            database -> new RowWriter(open(tableOf(database)), ifAbsent, transfer.resume()))
                     .write(key, row);
             try (var source = new RedisRows(address)) {
                 var pump = new Pump<RedisRows.Key>(
@@ -253,7 +255,9 @@ final class ImportCommand extends CliCommand {
         }
 
         private boolean skipsKey(Failure<RedisRows.Key> failure) {
-            if (failure.cause().filter(cause -> !RowWriter.BAD_KEY.contains(cause.reason())).isPresent()) {
+            if (failure.cause()
+                    .filter(cause -> !RowWriter.BAD_KEY.contains(cause.reason()))
+                    .isPresent()) {
                 throw failure.cause().get();
             }
             String element = failure.offset() > 0 ? " (at element " + failure.offset() + ")" : "";

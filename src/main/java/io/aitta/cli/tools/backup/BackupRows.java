@@ -66,7 +66,8 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
 
     private void take(Event event, Pump<Key> pump) {
         if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
-            event.getFieldsList().forEach(row -> codec.decode(row.getName(), row.getValue()).ifPresent(parts::add));
+            event.getFieldsList()
+                    .forEach(row -> codec.decode(row.getName(), row.getValue()).ifPresent(parts::add));
             return;
         }
         endCollection();

@@ -27,8 +27,8 @@ import java.util.zip.CRC32C;
  */
 final class ChecksummedJson {
     private static final int FORMAT = 3;
-    private static final ObjectMapper MAPPER =
-            new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+    private static final ObjectMapper MAPPER = new ObjectMapper()
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .registerModule(new SimpleModule()
                     .addSerializer(TableOptions.class, new OptionsWriter())
                     .addDeserializer(TableOptions.class, new OptionsReader()));

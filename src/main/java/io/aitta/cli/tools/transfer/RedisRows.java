@@ -36,7 +36,8 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
             String mismatch =
                     "'" + file + "' is from another import, or Redis has restarted; start again without --resume";
             var start = Checkpoint.begin(file, what);
-            var checkpoint = resume ? Checkpoint.resume(file, what, other -> mismatch).orElse(start) : start;
+            var checkpoint =
+                    resume ? Checkpoint.resume(file, what, other -> mismatch).orElse(start) : start;
             checkpoint.save();
             return checkpoint.every(Duration.ZERO);
         } catch (JedisException e) {

@@ -50,7 +50,9 @@ public record TableRows(
     private ScanPage await(CompletionStage<ScanPage> coming, ByteString cursor, Pump<Object> pump) {
         for (int tries = 1; ; tries++) {
             try {
-                return (tries == 1 ? coming : pages.apply(cursor)).toCompletableFuture().get();
+                return (tries == 1 ? coming : pages.apply(cursor))
+                        .toCompletableFuture()
+                        .get();
             } catch (ExecutionException failed) {
                 AittaException e = AittaException.of(failed);
                 if (e.retryAfter().isEmpty() || tries == Pump.TRIES) {
@@ -64,7 +66,9 @@ public record TableRows(
     }
 
     private void read(ScanEntry entry, Consumer<Row> rows) {
-        var rest = entry.value().timeToLive().stream().mapToLong(Duration::toMillis).findAny();
+        var rest = entry.value().timeToLive().stream()
+                .mapToLong(Duration::toMillis)
+                .findAny();
         if (entry.type() == ValueType.VALUE_TYPE_STRING) {
             rows.accept(new Row(entry.key(), entry.value().bytes(), rest));
             return;
@@ -72,7 +76,8 @@ public record TableRows(
         var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows);
         var cursor = ByteString.EMPTY;
         do {
-            var part = commands.apply(Element.of("DUMPPART", entry.key(), ValueTypes.name(entry.type()), cursor).items());
+            var part = commands.apply(Element.of("DUMPPART", entry.key(), ValueTypes.name(entry.type()), cursor)
+                    .items());
             cursor = part.getElements(0).getText();
             DumpCommands.elementsOf(part).forEach(splitter::add);
         } while (!cursor.isEmpty());

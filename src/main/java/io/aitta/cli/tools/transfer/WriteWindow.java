@@ -75,7 +75,8 @@ public final class WriteWindow<T> {
             action.run();
         } else {
             var last = pending.removeLast();
-            pending.add(new Pending<>(last.bytes, last.write, last.outcome, last.then.andThen((result, failure) -> action.run())));
+            pending.add(new Pending<>(
+                    last.bytes, last.write, last.outcome, last.then.andThen((result, failure) -> action.run())));
         }
     }
 

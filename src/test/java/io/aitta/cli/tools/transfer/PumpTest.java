@@ -92,7 +92,8 @@ class PumpTest {
 
     @Test
     void aLargeRowIsAloneInTheWindow() {
-        var large = new Row(ByteString.copyFromUtf8("a"), ByteString.copyFrom(new byte[16 << 20]), OptionalLong.empty());
+        var large =
+                new Row(ByteString.copyFromUtf8("a"), ByteString.copyFrom(new byte[16 << 20]), OptionalLong.empty());
         assertThatThrownBy(() -> pump(false).run((from, into) -> {
                     into.write("a", large);
                     // Makes the wait for capacity fail at once.

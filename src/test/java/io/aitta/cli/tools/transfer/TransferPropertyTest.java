@@ -89,7 +89,8 @@ class TransferPropertyTest {
     }
 
     /** Returns pages of three rows, and throws {@link Killed} after {@code left[0]} pages. */
-    private static Function<ByteString, CompletionStage<ScanPage>> pages(TreeMap<ByteString, VersionedValue> table, int[] left) {
+    private static Function<ByteString, CompletionStage<ScanPage>> pages(
+            TreeMap<ByteString, VersionedValue> table, int[] left) {
         return cursor -> {
             if (left[0]-- == 0) {
                 throw new Killed();
@@ -106,17 +107,21 @@ class TransferPropertyTest {
         };
     }
 
-    private void export(Function<ByteString, CompletionStage<ScanPage>> pages, RowFormat format, boolean resume, long saveIntervalNanos)
+    private void export(
+            Function<ByteString, CompletionStage<ScanPage>> pages,
+            RowFormat format,
+            boolean resume,
+            long saveIntervalNanos)
             throws IOException {
-        try (var out = resume
-                ? ExportFile.resume(file, format, "all").orElseThrow()
-                : ExportFile.begin(file, format, "all")) {
+        try (var out =
+                resume ? ExportFile.resume(file, format, "all").orElseThrow() : ExportFile.begin(file, format, "all")) {
             var checkpoint = out.checkpoint().every(Duration.ofNanos(saveIntervalNanos));
             // A killed process does not save its checkpoint once more.
             byte[][] saved = {Files.readAllBytes(ExportFile.sidecarOf(file))};
             var source = new TableRows(pages.compose(cursor -> remember(saved, cursor)), null);
             try {
-                assertThat(new Pump<>(out, checkpoint, failure -> false, totals -> {}).run(source)).isTrue();
+                assertThat(new Pump<>(out, checkpoint, failure -> false, totals -> {}).run(source))
+                        .isTrue();
             } catch (Killed e) {
                 Files.write(ExportFile.sidecarOf(file), saved[0]);
                 throw e;
@@ -202,7 +207,8 @@ class TransferPropertyTest {
         assertThat(FileRows.sidecarOf(file)).doesNotExist();
     }
 
-    private Totals importAll(Pump.Sink<FileRows.Line> sink, InputStream in, RowFormat format, boolean resume) throws IOException {
+    private Totals importAll(Pump.Sink<FileRows.Line> sink, InputStream in, RowFormat format, boolean resume)
+            throws IOException {
         var checkpoint = FileRows.checkpoint(FileRows.sidecarOf(file), "t", resume);
         var pump = new Pump<FileRows.Line>(sink, checkpoint, failure -> false, totals -> {});
         assertThat(pump.run(new FileRows(in, format))).isTrue();
@@ -212,9 +218,10 @@ class TransferPropertyTest {
     @Example
     void anInterruptAbortsTheWaitForAWriteAndTheImportCanBeResumed() throws IOException {
         byte[] text = "{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"2\"}\n".getBytes();
-        Pump.Sink<FileRows.Line> hanging = (line, row) -> row.key().toStringUtf8().equals("a")
-                ? CompletableFuture.completedFuture(true)
-                : new CompletableFuture<>();
+        Pump.Sink<FileRows.Line> hanging =
+                (line, row) -> row.key().toStringUtf8().equals("a")
+                        ? CompletableFuture.completedFuture(true)
+                        : new CompletableFuture<>();
         Thread.currentThread().interrupt();
         assertThatThrownBy(() -> importAll(hanging, new ByteArrayInputStream(text), RowFormat.JSONL, false))
                 .isInstanceOf(AittaException.OutcomeUnknown.class)
@@ -244,15 +251,14 @@ class TransferPropertyTest {
             text.append("{\"key\":\"k" + i % 3 + "\",\"value\":\"" + i + "\"}\n");
         }
         Pump.Sink<FileRows.Line> sink = (line, row) -> {
-                    // Two concurrent writes of one key could be applied in the wrong order. There are three keys.
-                    assertThat(late.stream().filter(future -> !future.isDone()).count())
-                            .isLessThan(3);
-                    var future = new CompletableFuture<Boolean>();
-                    late.add(future);
-                    written.put(row.key().toStringUtf8(), row.value().toStringUtf8());
-                    CompletableFuture.delayedExecutor(1, TimeUnit.MILLISECONDS).execute(() -> future.complete(true));
-                    return future;
-                };
+            // Two concurrent writes of one key could be applied in the wrong order. There are three keys.
+            assertThat(late.stream().filter(future -> !future.isDone()).count()).isLessThan(3);
+            var future = new CompletableFuture<Boolean>();
+            late.add(future);
+            written.put(row.key().toStringUtf8(), row.value().toStringUtf8());
+            CompletableFuture.delayedExecutor(1, TimeUnit.MILLISECONDS).execute(() -> future.complete(true));
+            return future;
+        };
         var result = importAll(sink, new ByteArrayInputStream(text.toString().getBytes()), RowFormat.JSONL, false);
         assertThat(result.written()).isEqualTo(40);
         assertThat(written).isEqualTo(Map.of("k0", "39", "k1", "37", "k2", "38"));

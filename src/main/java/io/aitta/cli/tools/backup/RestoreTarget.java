@@ -97,10 +97,8 @@ public interface RestoreTarget {
 
         @Override
         public void create(String name, TableBackup like, int partitions, int replicas) {
-            var options = like.options().toProto().toBuilder();
-            if (like.options().orderedIndex() && !like.sharded()) {
-                options.setOrderedIndex(true);
-            }
+            // A table that became sharded keeps its index until its first split, but none can be created that way.
+            var options = like.options().toBuilder().setOrderedIndex(like.options().getOrderedIndex() && !like.sharded());
             admin().createTable(CreateTableRequest.newBuilder()
                     .setName(name)
                     .setPartitions(partitions)
@@ -115,7 +113,7 @@ public interface RestoreTarget {
             admin().alterTable(AlterTableRequest.newBuilder()
                     .setSharded(like.sharded())
                     .setName(name)
-                    .setOptions(like.options().toProto())
+                    .setOptions(like.options().toBuilder().clearOrderedIndex())
                     .build());
         }
 

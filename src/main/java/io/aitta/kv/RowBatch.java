@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -103,14 +102,15 @@ public final class RowBatch implements RowLayout.Writer {
             @Override
             public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
                 var written = rows.subMap(from, true, to, false);
-                var merge = new Merge(reverse ? written.descendingMap() : written, visitor);
+                var merge = new RowMerge(
+                        (reverse ? written.descendingMap() : written).entrySet().iterator(), reverse, visitor);
                 var ranges = undeleted(from, to);
                 for (var range : reverse ? Lists.reverse(ranges) : ranges) {
                     if (base.visit(range.getKey(), range.getValue(), reverse, merge::visitWith)) {
                         return true;
                     }
                 }
-                return !merge.visitBefore(null);
+                return !merge.visitRest();
             }
 
             @Override
@@ -137,46 +137,5 @@ public final class RowBatch implements RowLayout.Writer {
 
     private static byte[] later(byte[] one, byte[] other) {
         return ORDER.compare(one, other) >= 0 ? one : other;
-    }
-
-    /** Merges written rows into the stream of stored rows. Its methods return whether to continue. */
-    private static final class Merge {
-        private final Iterator<Map.Entry<byte[], byte[]>> written;
-        private final Comparator<? super byte[]> order;
-        private final BiPredicate<byte[], byte[]> visitor;
-
-        /** The next written row; null if there is none. */
-        private Map.Entry<byte[], byte[]> next;
-
-        Merge(NavigableMap<byte[], byte[]> rows, BiPredicate<byte[], byte[]> visitor) {
-            written = rows.entrySet().iterator();
-            order = rows.comparator();
-            this.visitor = visitor;
-            next = written.hasNext() ? written.next() : null;
-        }
-
-        boolean visitWith(byte[] storedKey, byte[] storedRow) {
-            if (!visitBefore(storedKey)) {
-                return false;
-            }
-            boolean isOverwritten = next != null && Arrays.equals(next.getKey(), storedKey);
-            return isOverwritten ? visitNext() : visitor.test(storedKey, storedRow);
-        }
-
-        /** @param key null to visit all remaining rows */
-        boolean visitBefore(byte[] key) {
-            while (next != null && (key == null || order.compare(next.getKey(), key) < 0)) {
-                if (!visitNext()) {
-                    return false;
-                }
-            }
-            return true;
-        }
-
-        private boolean visitNext() {
-            var row = next;
-            next = written.hasNext() ? written.next() : null;
-            return row.getValue() == TOMBSTONE || visitor.test(row.getKey(), row.getValue());
-        }
     }
 }

@@ -137,6 +137,7 @@ final class NodeStorage implements AutoCloseable {
                 storeDirectory,
                 sizes.blockCacheBytes(),
                 sizes.writeBufferBytes(),
+                sizes.rowCacheBytes(),
                 settings.executionTime(),
                 replicas.corruption());
     }

@@ -54,7 +54,7 @@ final class SampledMeters {
     private final MultiGauge lag;
     private final MultiGauge expiryLag;
     private final MultiGauge tableBytes;
-    private volatile StoreStatistics store = new StoreStatistics(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+    private volatile StoreStatistics store = StoreStatistics.NONE;
     private volatile NodeStatus holdings = NodeStatus.getDefaultInstance();
     private volatile long journalBytes;
 
@@ -113,6 +113,20 @@ final class SampledMeters {
                 "aitta.store.cache.capacity.bytes",
                 "Capacity of the block cache",
                 sample -> sample.store.cacheCapacityBytes());
+        gauge(
+                "aitta.store.row.cache.clean.bytes",
+                "Heap in use by cached rows that RocksDB has too",
+                sample -> sample.store.rowCache().cleanBytes());
+        gauge(
+                "aitta.store.row.cache.dirty.bytes",
+                "Heap in use by applied rows that RocksDB does not have yet",
+                sample -> sample.store.rowCache().dirtyBytes());
+        counter("aitta.store.row.cache.hits", "Rows found in the row cache", sample -> sample.store
+                .rowCache()
+                .hits());
+        counter("aitta.store.row.cache.misses", "Rows looked up in RocksDB", sample -> sample.store
+                .rowCache()
+                .misses());
         counter("aitta.store.cache.hits", "Blocks found in the cache", sample -> sample.store.cacheHits());
         counter("aitta.store.cache.misses", "Blocks read from disk", sample -> sample.store.cacheMisses());
         counter(

@@ -14,6 +14,7 @@ public record ReplicaSettings(
         ReplicaLimits limits,
         long blockCacheBytes,
         long writeBufferBytes,
+        long rowCacheBytes,
         Duration checkpointInterval) {
     private static final Duration MILLISECOND = Duration.ofMillis(1);
     private static final Duration MINUTE = Duration.ofMinutes(1);
@@ -52,6 +53,9 @@ public record ReplicaSettings(
                         settings.executionTime()),
                 memory(store, "block-cache", machine.blockCacheBytes()),
                 memory(store, "write-buffer", machine.writeBufferBytes()),
+                store.string("row-cache").equals("auto")
+                        ? machine.rowCacheBytes()
+                        : store.longBytes("row-cache", 0, machine.heapBytes() / 2),
                 store.duration("checkpoint-interval", Duration.ofMillis(100), Duration.ofHours(1)));
     }
 

@@ -16,6 +16,11 @@ final class CloseGuard {
         T run() throws RocksDBException;
     }
 
+    @FunctionalInterface
+    interface Task {
+        void run() throws RocksDBException;
+    }
+
     private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
     private final Path directory;
     private final Corruption corruption;
@@ -54,11 +59,14 @@ final class CloseGuard {
     }
 
     /** Does nothing if the store is closed, because closing it has already done the cleanup. */
-    void insideIfOpen(Runnable action) {
+    void insideIfOpen(String doing, Task task) {
         lock.readLock().lock();
         try {
             if (!closed) {
-                action.run();
+                inside(doing, () -> {
+                    task.run();
+                    return null;
+                });
             }
         } finally {
             lock.readLock().unlock();

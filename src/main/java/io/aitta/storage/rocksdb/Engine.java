@@ -115,6 +115,10 @@ final class Engine {
 
     /** @throws StoreException if the directory cannot be used, is in use, or holds a corrupt store */
     static Engine open(Path directory, long blockCacheBytes, long writeBufferBytes, Corruption corruption) {
+        if (blockCacheBytes <= 0 || writeBufferBytes <= 0) {
+            throw new IllegalArgumentException("a store needs memory: block cache " + blockCacheBytes
+                    + " bytes, write buffers " + writeBufferBytes + " bytes");
+        }
         var natives = new ArrayDeque<RocksObject>();
         try {
             Files.createDirectories(directory);
@@ -419,7 +423,7 @@ final class Engine {
         return Math.max(compactions, UNFLUSHED_MEMTABLES.at(db.getLongProperty("rocksdb.num-immutable-mem-table")));
     }
 
-    StoreStatistics statistics() throws RocksDBException {
+    StoreStatistics statistics(StoreStatistics.OfRowCache rowCache) throws RocksDBException {
         return new StoreStatistics(
                 sizeBytes(),
                 db.getLongProperty("rocksdb.cur-size-all-mem-tables"),
@@ -434,7 +438,8 @@ final class Engine {
                 statistics.getTickerCount(TickerType.BLOCK_CACHE_HIT),
                 statistics.getTickerCount(TickerType.BLOCK_CACHE_MISS),
                 statistics.getTickerCount(TickerType.COMPACT_READ_BYTES),
-                statistics.getTickerCount(TickerType.COMPACT_WRITE_BYTES));
+                statistics.getTickerCount(TickerType.COMPACT_WRITE_BYTES),
+                rowCache);
     }
 
     long sizeBytes() throws RocksDBException {
@@ -442,11 +447,11 @@ final class Engine {
     }
 
     /** Waits for calls in progress, runs {@code first}, then flushes and closes the store. Idempotent. */
-    void close(Runnable first) {
+    void close(CloseGuard.Task first) {
         guard.close(() -> {
-            first.run();
             reclaimer.stop();
             try {
+                first.run();
                 flush();
             } finally {
                 db.close();

@@ -35,7 +35,7 @@ public interface ReplicaStore {
     void bootstrap(SlotRange slots);
 
     /**
-     * Applies a data entry: writes its rows and the apply state in one batch.
+     * Applies a data entry: its rows and the apply state change together, in memory and on disk.
      *
      * <p>For a split, that batch also creates the child in the {@link Store}, with the same apply state but for its
      * slots, and with a copy of the sessions. No other row moves. If the store has the child already, it is left as it
@@ -75,6 +75,7 @@ public interface ReplicaStore {
 
     /**
      * A point-in-time view of the replica. It can be read in chunks while further entries are applied. Must be closed.
+     * Opening it writes the replica's cached rows back, so it fails while the store cannot be written.
      */
     View view();
 

@@ -27,13 +27,13 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.StampedLock;
 import java.util.function.BiPredicate;
-import org.rocksdb.ReadOptions;
+import java.util.stream.LongStream;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
  * The rows of one replica in RocksDB. The apply state holds the applied index, and says where the rows are
- * ({@link RowKeys}). It is written in the same write batch as the data.
+ * ({@link RowKeys}). Both are behind the row cache ({@link CachedRows}), which writes them in one batch.
  *
  * <p>One thread applies entries and stages snapshots, any thread reads. Only a split, {@link #switchTo} and {@link #drop}
  * take away rows that readers may use. They hold the write lock briefly, and a read that overlaps with them is repeated.
@@ -43,24 +43,24 @@ final class RocksReplica implements ReplicaStore {
     private static final int MAX_GETS_AT_ONCE = 256;
 
     private final PartitionId partition;
-    private final byte[] applyStateKey;
     private final RocksStore store;
     private final Engine engine;
+    private final RowCache cache;
+    private final CachedRows cached;
     private final StampedLock rows = new StampedLock();
     private final AtomicReference<Staging> staging = new AtomicReference<>();
-    private volatile ApplyStateRecord applyState;
     private volatile ExpiryIndex expiry = new ExpiryIndex();
     private volatile boolean dropped;
 
     /** Held while the apply state changes, unless the write lock is. */
     private final ReentrantLock applyLock = new ReentrantLock();
 
-    RocksReplica(PartitionId partition, ApplyStateRecord applyState, RocksStore store, Engine engine) {
+    RocksReplica(PartitionId partition, ApplyStateRecord applyState, RocksStore store, RowCache cache) {
         this.partition = partition;
-        this.applyStateKey = RowKeys.applyState(partition);
-        this.applyState = applyState;
         this.store = store;
-        this.engine = engine;
+        this.engine = cache.engine;
+        this.cache = cache;
+        cached = cache.add(partition, applyState);
     }
 
     PartitionId partition() {
@@ -69,16 +69,26 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public ApplyStateRecord applyState() {
-        return applyState;
+        return cached.applyState();
     }
 
     @Override
     public RowReader rows() {
-        return new RocksRows(engine, engine.newest(), applyState.getDataId()) {
+        return new RowReader() {
+            @Override
+            public byte[] get(byte[] key) {
+                return cached.newest().get(key);
+            }
+
             @Override
             public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
                 byte[] first = expiry.skipTombstones(from);
-                return Arrays.compareUnsigned(first, to) < 0 && super.visit(first, to, reverse, visitor);
+                return Arrays.compareUnsigned(first, to) < 0 && cached.newest().visit(first, to, reverse, visitor);
+            }
+
+            @Override
+            public Failure corrupt(String evidence) {
+                return cached.newest().corrupt(evidence);
             }
         };
     }
@@ -86,10 +96,10 @@ final class RocksReplica implements ReplicaStore {
     @Override
     public void bootstrap(SlotRange slots) {
         withApplyLock("bootstrap a replica", () -> {
-            if (applyState.getAppliedIndex() > 0) {
+            if (applyState().getAppliedIndex() > 0) {
                 throw new IllegalStateException(partition + " has applied entries, so only its log changes its slots");
             }
-            move(applyState.toBuilder().setSlots(SlotRanges.encode(slots)).build());
+            move(applyState().toBuilder().setSlots(SlotRanges.encode(slots)).build());
             return null;
         });
     }
@@ -104,29 +114,36 @@ final class RocksReplica implements ReplicaStore {
             });
             return;
         }
-        var written = RowLayout.rowsOf(effects, SlotRanges.of(applyState));
+        var written = RowLayout.rowsOf(effects, SlotRanges.of(applyState()));
         withApplyLock("apply an entry", () -> {
-            try (var batch = new WriteBatch()) {
-                add(written, batch);
-                move(ApplyStates.advance(nextApplyState(index, term), effects).build(), batch);
-            }
+            cached.write(
+                    written,
+                    ApplyStates.advance(nextApplyState(index, term), effects).build());
             expiry.written(written);
             return null;
         });
     }
 
     private void split(long index, long term, Effects effects) throws RocksDBException {
+        var departing = RowKeys.rowsOf(
+                applyState().getDataId(), SlotRanges.decode(effects.getSplit().getSlots()));
+        if (!takingRowsAway(() -> divide(index, term, effects, departing))) {
+            engine.flush();
+            engine.reclaim(departing);
+        }
+    }
+
+    /** Returns whether the child was created. If it exists, the departing rows are deleted. */
+    private boolean divide(long index, long term, Effects effects, RowKeys.Range departingRows)
+            throws RocksDBException {
         var child = partition.sibling(effects.getSplit().getChild());
         var departing = SlotRanges.decode(effects.getSplit().getSlots());
-        var departingRows = RowKeys.rowsOf(applyState.getDataId(), departing);
-        var written = RowLayout.rowsOf(effects, SlotRanges.of(applyState));
-        long stamp = rows.writeLock();
+        var written = RowLayout.rowsOf(effects, SlotRanges.of(applyState()));
+        var next = ApplyStates.advance(nextApplyState(index, term), effects)
+                .addSplits(EntryId.newBuilder().setIndex(index).setTerm(term))
+                .build();
         try (var batch = new WriteBatch()) {
-            requireThere();
-            var next = ApplyStates.advance(nextApplyState(index, term), effects)
-                    .addSplits(EntryId.newBuilder().setIndex(index).setTerm(term))
-                    .build();
-            add(written, batch);
+            Rows.add(written, next.getDataId(), batch);
             boolean isCreated = store.addIfAbsent(child, () -> {
                 var born = next.toBuilder()
                         .setSlots(SlotRanges.encode(departing))
@@ -134,45 +151,26 @@ final class RocksReplica implements ReplicaStore {
                         .clearSplits()
                         .clearLeaving()
                         .build();
-                add(copyOfSessions(written.over(rows()), departing.firstBucket()), batch);
+                Rows.add(copyOfSessions(written.over(rows()), departing.firstBucket()), next.getDataId(), batch);
                 batch.put(RowKeys.applyState(child), born.toByteArray());
-                move(next, batch);
+                cached.commit(batch, next);
                 return born;
             });
-            if (isCreated) {
-                return;
+            if (!isCreated) {
+                batch.deleteRange(departingRows.from(), departingRows.to());
+                cached.commit(batch, next);
             }
-            batch.deleteRange(departingRows.from(), departingRows.to());
-            move(next, batch);
-        } finally {
-            rows.unlockWrite(stamp);
+            return isCreated;
         }
-        engine.flush();
-        engine.reclaim(departingRows);
     }
 
     private RowBatch copyOfSessions(RowReader from, int toBucket) {
         var copy = new RowBatch();
         RowLayout.visitSessions(
                 from,
-                SlotRanges.of(applyState),
+                SlotRanges.of(applyState()),
                 (key, row) -> copy.put(RowLayout.row(toBucket, RowLayout.SESSION, RowLayout.keyIn(key)), row));
         return copy;
-    }
-
-    private void add(RowBatch rows, WriteBatch batch) throws RocksDBException {
-        int dataId = applyState.getDataId();
-        for (var range : rows.deletedRanges().entrySet()) {
-            batch.deleteRange(RowKeys.row(dataId, range.getKey()), RowKeys.row(dataId, range.getValue()));
-        }
-        for (var row : rows.rows().entrySet()) {
-            byte[] key = RowKeys.row(dataId, row.getKey());
-            if (row.getValue() == RowBatch.TOMBSTONE) {
-                batch.delete(key);
-            } else {
-                batch.put(key, row.getValue());
-            }
-        }
     }
 
     @Override
@@ -189,30 +187,21 @@ final class RocksReplica implements ReplicaStore {
     @Override
     public void leave() {
         withApplyLock("mark a replica as leaving", () -> {
-            move(applyState.toBuilder().setLeaving(true).build());
+            move(applyState().toBuilder().setLeaving(true).build());
             return null;
         });
     }
 
     private void move(ApplyStateRecord next) throws RocksDBException {
-        try (var batch = new WriteBatch()) {
-            move(next, batch);
-        }
-    }
-
-    /** Writes a batch together with the next apply state. */
-    private void move(ApplyStateRecord next, WriteBatch batch) throws RocksDBException {
-        batch.put(applyStateKey, next.toByteArray());
-        engine.write(batch);
-        applyState = next;
+        cached.write(new RowBatch(), next);
     }
 
     private ApplyStateRecord.Builder nextApplyState(long index, long term) {
-        if (index != applyState.getAppliedIndex() + 1) {
-            throw new IllegalStateException(partition + " has applied its log up to " + applyState.getAppliedIndex()
-                    + ", so the next entry is not " + index);
+        if (index != applyState().getAppliedIndex() + 1) {
+            throw new IllegalStateException(partition + " has applied its log up to "
+                    + applyState().getAppliedIndex() + ", so the next entry is not " + index);
         }
-        return applyState.toBuilder().setAppliedIndex(index).setAppliedTerm(term);
+        return applyState().toBuilder().setAppliedIndex(index).setAppliedTerm(term);
     }
 
     private static Optional<StoredValue> decode(byte[] rowOrNull) {
@@ -225,13 +214,14 @@ final class RocksReplica implements ReplicaStore {
             if (gets.size() > MAX_GETS_AT_ONCE || !gets.stream().allMatch(Queries::needsOnlyValue)) {
                 return getOneByOne(gets, nowMillis, onSnapshot);
             }
-            int dataId = applyState.getDataId();
             var rowKeys = new ArrayList<byte[]>(gets.size());
-            var owned = SlotRanges.of(applyState);
-            gets.forEach(get ->
-                    rowKeys.add(RowKeys.row(dataId, WrongPartition.check(RowLayout.value(get.getKey()), owned))));
+            var owned = SlotRanges.of(applyState());
+            gets.forEach(get -> rowKeys.add(WrongPartition.check(RowLayout.value(get.getKey()), owned)));
+            var rows = cached.tryGet(rowKeys).orElse(null);
+            if (rows == null) {
+                return getOneByOne(gets, nowMillis, onSnapshot);
+            }
             var outcomes = new ArrayList<GetOutcome>(gets.size());
-            var rows = new ArrayList<>(engine.get(rowKeys));
             onSnapshot.run();
             for (int i = 0; i < rows.size(); i++) {
                 // Decoding copies the value, so each row is dropped at once.
@@ -251,19 +241,15 @@ final class RocksReplica implements ReplicaStore {
      * {@link Queries#maxBytes}. All rows are read as of one point in time. The RocksDB snapshot does not protect
      * rows whose files are removed, but {@link #reading} then repeats the read.
      */
-    private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis, Runnable onSnapshot)
-            throws RocksDBException {
-        int dataId = applyState.getDataId();
-        var snapshot = engine.db().getSnapshot();
-        try (var options = new ReadOptions().setSnapshot(snapshot)) {
+    private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis, Runnable onSnapshot) {
+        return cached.atSnapshot(reader -> {
             onSnapshot.run();
-            var reader = new RocksRows(engine, options, dataId);
             var outcomes = new ArrayList<GetOutcome>();
             for (long bytes = 0; outcomes.size() < gets.size() && bytes <= Queries.maxBytes(gets); ) {
                 var outcome = Queries.serve(
                         gets.get(outcomes.size()),
                         reader,
-                        SlotRanges.of(applyState),
+                        SlotRanges.of(applyState()),
                         nowMillis,
                         store.timeLimit(),
                         store.workMemory());
@@ -271,25 +257,34 @@ final class RocksReplica implements ReplicaStore {
                 bytes += outcome.hasValue() ? outcome.getValue().getValue().size() : outcome.getSerializedSize();
             }
             return outcomes;
-        } finally {
-            engine.db().releaseSnapshot(snapshot);
-        }
+        });
     }
 
     @Override
     public View view() {
-        return changing("begin a view", () -> store.viewOf(new RowSnapshot(engine, partition, false)));
+        return changing("begin a view", () -> store.viewOf(snapshot(false)));
     }
 
     @Override
     public View cachingView() {
-        return changing("begin a view", () -> store.viewOf(new RowSnapshot(engine, partition, true)));
+        return changing("begin a view", () -> store.viewOf(snapshot(true)));
+    }
+
+    /** Reads RocksDB alone, after a write-back. So a view that stays open for long keeps no rows in the heap. */
+    private RowSnapshot snapshot(boolean fillsCache) throws RocksDBException {
+        cached.writeBack();
+        return new RowSnapshot(engine, partition, fillsCache);
+    }
+
+    /** See {@link CachedRows#dirtyBytes}. */
+    long[] dirtyBytes() {
+        return cached.dirtyBytes();
     }
 
     @Override
     public Estimate estimate(Selection selection, long nowMillis) {
         return engine.guard().inside("estimate a size", () -> {
-            try (var snapshot = changing("estimate a size", () -> new RowSnapshot(engine, partition, true))) {
+            try (var snapshot = changing("estimate a size", () -> snapshot(true))) {
                 return SpanEstimate.of(engine, snapshot, selection, nowMillis);
             }
         });
@@ -299,16 +294,16 @@ final class RocksReplica implements ReplicaStore {
     public long snapshotBytes() {
         return changing(
                 "estimate the size of a snapshot",
-                () -> Engine.withRanges(List.of(RowKeys.rowsOf(applyState)), ranges -> {
+                () -> Engine.withRanges(List.of(RowKeys.rowsOf(applyState())), ranges -> {
                     long inFiles = engine.approximateFileBytes(ranges)[0];
                     long inMemory = engine.approximateSizes(ranges)[0] - inFiles;
-                    return inMemory + Math.round(inFiles / engine.filesToRows());
+                    return LongStream.of(dirtyBytes()).sum() + inMemory + Math.round(inFiles / engine.filesToRows());
                 }));
     }
 
     @Override
     public OptionalLong nextExpiryMillis() {
-        return changing("read what expires next", () -> expiry.next(rows(), SlotRanges.of(applyState)));
+        return changing("read what expires next", () -> expiry.next(rows(), SlotRanges.of(applyState())));
     }
 
     @Override
@@ -325,34 +320,46 @@ final class RocksReplica implements ReplicaStore {
 
     /** Makes the rows of a snapshot valid. Deletes all previous rows, and returns their range. Called inside the guard. */
     RowKeys.Range switchTo(ApplyStateRecord next) throws RocksDBException {
-        long stamp = rows.writeLock();
-        try (var batch = new WriteBatch()) {
-            requireThere();
-            var replaced = RowKeys.rowsOf(applyState);
-            batch.deleteRange(replaced.from(), replaced.to());
-            move(next, batch);
+        return takingRowsAway(() -> {
+            var replaced = RowKeys.rowsOf(applyState());
+            try (var batch = new WriteBatch()) {
+                batch.deleteRange(replaced.from(), replaced.to());
+                cached.commit(batch, next);
+            }
             expiry = new ExpiryIndex();
             return replaced;
-        } finally {
-            rows.unlockWrite(stamp);
-        }
+        });
     }
 
     /** Called inside the guard. */
     void drop() throws RocksDBException {
-        long stamp = rows.writeLock();
-        var owned = RowKeys.rowsOf(applyState);
-        try (var batch = new WriteBatch()) {
-            batch.delete(applyStateKey);
-            batch.deleteRange(owned.from(), owned.to());
-            engine.write(batch);
+        var removed = takingRowsAway(() -> {
+            var owned = RowKeys.rowsOf(applyState());
+            try (var batch = new WriteBatch()) {
+                batch.delete(RowKeys.applyState(partition));
+                batch.deleteRange(owned.from(), owned.to());
+                engine.write(batch);
+            }
             dropped = true;
+            return owned;
+        });
+        cache.remove(cached);
+        replaceStaging(null);
+        engine.flush();
+        engine.reclaim(removed);
+    }
+
+    /** Runs an action that writes to RocksDB directly, and excludes readers and other changes. */
+    private <T> T takingRowsAway(CloseGuard.Action<T> action) throws RocksDBException {
+        // Readers need not wait for this part.
+        cached.writeBack();
+        long stamp = rows.writeLock();
+        try {
+            requireThere();
+            return cached.writeThrough(action);
         } finally {
             rows.unlockWrite(stamp);
         }
-        replaceStaging(null);
-        engine.flush();
-        engine.reclaim(owned);
     }
 
     /** Runs an action while preventing the rows from being removed. Does not block readers. */

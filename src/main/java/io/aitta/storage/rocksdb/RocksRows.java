@@ -5,7 +5,7 @@ import java.util.function.BiPredicate;
 import org.rocksdb.ReadOptions;
 
 /** Reads the rows of one data id. Must only be used while the read options are open. */
-class RocksRows implements RowReader {
+final class RocksRows implements RowReader {
 
     private final Engine engine;
     private final ReadOptions options;

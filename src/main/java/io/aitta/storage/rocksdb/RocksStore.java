@@ -20,29 +20,37 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
  * The RocksDB implementation of {@link Store}. This class tracks the replicas and their data ids ({@link RowKeys}).
- * {@link RocksReplica} manages the rows, and {@link Engine} wraps RocksDB.
+ * {@link RocksReplica} manages the rows, {@link RowCache} keeps the hot ones in the heap, and {@link Engine} wraps RocksDB.
  *
- * <p>Memory: at most the two sizes given to {@link #open}, and the sessions of the partitions written to.
+ * <p>Memory: at most the three sizes given to {@link #open}, and the sessions of the partitions written to.
  */
 public final class RocksStore implements Store {
     /** The version of the on-disk format. A store of another version is rejected. */
     static final int FORMAT = 7;
 
     private final Engine engine;
+    private final RowCache cache;
     private final TimeLimit timeLimit;
     private final WorkMemory workMemory = new WorkMemory(Runtime.getRuntime().maxMemory() / 8);
     private final Map<PartitionId, RocksReplica> replicas = new ConcurrentHashMap<>();
     private final Set<RowSnapshot> openSnapshots = ConcurrentHashMap.newKeySet();
     private final AtomicInteger lastDataId = new AtomicInteger();
 
-    private RocksStore(Engine engine, Duration executionTime) {
-        this.engine = engine;
+    private RocksStore(RowCache cache, Duration executionTime) {
+        this.engine = cache.engine;
+        this.cache = cache;
         this.timeLimit = new TimeLimit(executionTime.toNanos(), System::nanoTime);
+    }
+
+    /** For tests that plant bugs. */
+    Engine engine() {
+        return engine;
     }
 
     WorkMemory workMemory() {
@@ -58,6 +66,7 @@ public final class RocksStore implements Store {
      *
      * @param blockCacheBytes memory for blocks that were read, above 0
      * @param writeBufferBytes memory for writes that are not flushed yet, above 0
+     * @param rowCacheBytes heap for rows that were read or written; 0 for none
      * @param executionTime how long one read may take
      * @param corruption notified if a later call detects corruption
      * @throws StoreException if the directory cannot be used, is in use, or holds a corrupt store
@@ -66,27 +75,29 @@ public final class RocksStore implements Store {
             Path directory,
             long blockCacheBytes,
             long writeBufferBytes,
+            long rowCacheBytes,
             Duration executionTime,
             Corruption corruption) {
-        if (blockCacheBytes <= 0 || writeBufferBytes <= 0) {
-            throw new IllegalArgumentException("a store needs memory: block cache " + blockCacheBytes
-                    + " bytes, write buffers " + writeBufferBytes + " bytes");
-        }
-        return open(Engine.open(directory, blockCacheBytes, writeBufferBytes, corruption), executionTime);
+        var engine = Engine.open(directory, blockCacheBytes, writeBufferBytes, corruption);
+        return open(new RowCache(engine, rowCacheBytes, RowCache.ownThread()), executionTime);
     }
 
-    /** Opens a store outside of a node. Corrupt data only fails the call that finds it. */
+    /**
+     * Opens a store outside of a node. Corrupt data only fails the call that finds it. The row cache is as large as the
+     * block cache, and has no thread of its own, so a simulation can be repeated.
+     */
     public static RocksStore open(Path directory, long blockCacheBytes, long writeBufferBytes) {
-        return open(
-                directory,
-                blockCacheBytes,
-                writeBufferBytes,
-                Duration.ofNanos(TimeLimit.DEFAULT_NANOS),
-                new Corruption());
+        var engine = Engine.open(directory, blockCacheBytes, writeBufferBytes, new Corruption());
+        return open(new RowCache(engine, blockCacheBytes, Runnable::run), Duration.ofNanos(TimeLimit.DEFAULT_NANOS));
     }
 
+    /** Without a row cache. */
     static RocksStore open(Engine engine, Duration executionTime) {
-        var store = new RocksStore(engine, executionTime);
+        return open(new RowCache(engine, 0, Runnable::run), executionTime);
+    }
+
+    static RocksStore open(RowCache cache, Duration executionTime) {
+        var store = new RocksStore(cache, executionTime);
         try {
             store.engine.guard().inside("be opened", () -> {
                 store.load();
@@ -130,7 +141,7 @@ public final class RocksStore implements Store {
                     + "; this release knows " + Rows.RECORD_VERSION);
         }
         lastDataId.accumulateAndGet(applyState.getDataId(), Math::max);
-        replicas.put(partition, new RocksReplica(partition, applyState, this, engine));
+        replicas.put(partition, new RocksReplica(partition, applyState, this, cache));
     }
 
     /** Removes the rows of no replica, as from an incomplete snapshot. Their data ids may then be used again. */
@@ -185,7 +196,7 @@ public final class RocksStore implements Store {
         if (replicas.containsKey(partition)) {
             return false;
         }
-        replicas.put(partition, new RocksReplica(partition, write.run(), this, engine));
+        replicas.put(partition, new RocksReplica(partition, write.run(), this, cache));
         return true;
     }
 
@@ -208,6 +219,7 @@ public final class RocksStore implements Store {
     @Override
     public void flush() {
         engine.guard().inside("flush", () -> {
+            cache.writeBack();
             engine.flush();
             return null;
         });
@@ -264,6 +276,7 @@ public final class RocksStore implements Store {
     /** Frees the space of deleted data now, in the background, instead of only after many further writes. */
     public void compact() {
         engine.guard().inside("reclaim space", () -> {
+            cache.writeBack();
             engine.compact();
             return null;
         });
@@ -281,7 +294,7 @@ public final class RocksStore implements Store {
 
     @Override
     public StoreStatistics statistics() {
-        return engine.guard().inside("report its statistics", engine::statistics);
+        return engine.guard().inside("report its statistics", () -> engine.statistics(cache.statistics()));
     }
 
     @Override
@@ -290,7 +303,8 @@ public final class RocksStore implements Store {
             var bytes = new HashMap<PartitionId, Long>();
             for (var replica : replicas.entrySet()) {
                 var keys = List.of(RowKeys.rowsOf(replica.getValue().applyState()));
-                bytes.put(replica.getKey(), Engine.withRanges(keys, engine::approximateSizes)[0]);
+                long dirty = LongStream.of(replica.getValue().dirtyBytes()).sum();
+                bytes.put(replica.getKey(), dirty + Engine.withRanges(keys, engine::approximateSizes)[0]);
             }
             return bytes;
         });
@@ -307,15 +321,19 @@ public final class RocksStore implements Store {
         var buckets = IntStream.rangeClosed(slots.firstBucket(), slots.lastBucket())
                 .mapToObj(bucket -> RowKeys.rowsOf(state.getDataId(), SlotRange.ofBuckets(bucket, bucket)))
                 .toList();
-        return engine.guard()
-                .inside(
-                        "report the sizes of buckets",
-                        () -> Longs.max(Engine.withRanges(buckets, engine::approximateSizes)));
+        long[] dirty = replica.dirtyBytes();
+        long[] bytes = engine.guard()
+                .inside("report the sizes of buckets", () -> Engine.withRanges(buckets, engine::approximateSizes));
+        Arrays.setAll(bytes, i -> bytes[i] + dirty[slots.firstBucket() + i]);
+        return Longs.max(bytes);
     }
 
     @Override
     public void close() {
-        engine.close(() -> openSnapshots.forEach(RowSnapshot::close));
+        engine.close(() -> {
+            openSnapshots.forEach(RowSnapshot::close);
+            cache.writeBack();
+        });
     }
 
     private static byte[] toBytes(int number) {

@@ -193,7 +193,7 @@ final class RocksView implements ReplicaStore.View {
 
     @Override
     public void close() {
-        guard.insideIfOpen(() -> {
+        guard.insideIfOpen("close a view", () -> {
             snapshot.close();
             onClose.accept(snapshot);
         });

@@ -4,14 +4,17 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.kv.RowBatch;
 import io.aitta.kv.RowLayout;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.SnapshotRows;
 import java.util.List;
 import java.util.Locale;
 import java.util.zip.CRC32C;
+import org.rocksdb.RocksDBException;
+import org.rocksdb.WriteBatch;
 
-/** Decodes rows, and encodes and decodes the chunks in which rows are sent. It avoids needless copies of rows. */
+/** Writes and decodes rows, and encodes and decodes the chunks in which rows are sent. It avoids needless copies of rows. */
 final class Rows {
     static final int RECORD_VERSION = 1;
 
@@ -23,6 +26,20 @@ final class Rows {
             return parseAliased(parser, row);
         } catch (InvalidProtocolBufferException e) {
             throw StoreException.corrupt("a row does not decode: " + e.getMessage());
+        }
+    }
+
+    static void add(RowBatch rows, int dataId, WriteBatch batch) throws RocksDBException {
+        for (var range : rows.deletedRanges().entrySet()) {
+            batch.deleteRange(RowKeys.row(dataId, range.getKey()), RowKeys.row(dataId, range.getValue()));
+        }
+        for (var row : rows.rows().entrySet()) {
+            byte[] key = RowKeys.row(dataId, row.getKey());
+            if (row.getValue() == RowBatch.TOMBSTONE) {
+                batch.delete(key);
+            } else {
+                batch.put(key, row.getValue());
+            }
         }
     }
 

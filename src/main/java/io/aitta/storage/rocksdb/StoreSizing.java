@@ -32,6 +32,11 @@ public record StoreSizing(long memoryBytes, long heapBytes, int cores) {
         return Math.max(MIN_BYTES, Math.min(MAX_WRITE_BUFFER_BYTES, affordable));
     }
 
+    /** Most of the heap is for requests, entries and replies. */
+    public long rowCacheBytes() {
+        return heapBytes / 8;
+    }
+
     /** The number of compactions that may run at the same time. */
     int compactions() {
         return Math.max(1, Math.min(4, cores / 4));

@@ -32,4 +32,17 @@ public record StoreStatistics(
         long cacheHits,
         long cacheMisses,
         long compactionReadBytes,
-        long compactionWriteBytes) {}
+        long compactionWriteBytes,
+        OfRowCache rowCache) {
+
+    public static final StoreStatistics NONE =
+            new StoreStatistics(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, new OfRowCache(0, 0, 0, 0));
+
+    /**
+     * @param cleanBytes heap for copies of rows that RocksDB has
+     * @param dirtyBytes heap for applied rows that it does not have yet
+     * @param hits total reads of single rows that were served from either
+     * @param misses total reads of single rows that went to RocksDB
+     */
+    public record OfRowCache(long cleanBytes, long dirtyBytes, long hits, long misses) {}
+}

@@ -3,6 +3,11 @@
  * interfaces {@link io.aitta.storage.rocksdb.Store} and {@link io.aitta.storage.rocksdb.ReplicaStore}. {@code RowKeys}
  * describes the key layout, and {@code RocksReplica} applies entries and installs snapshots.
  *
+ * <p>A write-back row cache lies between a replica and RocksDB, and is invisible outside of this package. Applied rows
+ * stay in the heap ({@code DirtyRows}) until they are many, or until a flush, a view or a change that RocksDB must make
+ * itself needs them there. {@code CachedRows} states the rules that keep it consistent, and {@code RowCache} bounds its
+ * memory.
+ *
  * <p>A row's key is a data id, a bucket, a type and the client's key ({@code RowKeys}, {@code RowLayout}). So a replica
  * is one range of rows, and a split only divides that range: it writes two apply states and a copy of the sessions. A
  * snapshot is received under a new data id, and installed by switching the apply state to it. The price is a seek into

@@ -4,13 +4,14 @@ import com.google.common.reflect.Reflection;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.RowReader;
+import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
 import java.lang.reflect.InvocationTargetException;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** The store as replicas see it if a planted bug breaks one rule of splits. */
+/** The store as replicas see it if a planted bug breaks one rule of splits or checkpoints. */
 final class FaultyStore {
     private FaultyStore() {}
 
@@ -23,6 +24,15 @@ final class FaultyStore {
                 replace(Store.class, real, "replica", arguments -> withoutSessions(real, (PartitionId) arguments[0]));
             default -> real;
         };
+    }
+
+    static Store forCheckpoints(Store real, ShellBug planted) {
+        return planted != ShellBug.PURGES_BEFORE_WRITE_BACK
+                ? real
+                : replace(Store.class, real, "flush", none -> {
+                    Planted.flushWithoutDirtyRows(real);
+                    return null;
+                });
     }
 
     private static ReplicaStore withoutSessions(Store store, PartitionId id) {

@@ -828,7 +828,7 @@ class ReplicaTest {
 
         @Override
         public StoreStatistics statistics() {
-            return new StoreStatistics(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+            return StoreStatistics.NONE;
         }
 
         @Override

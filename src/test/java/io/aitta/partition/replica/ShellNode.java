@@ -215,7 +215,12 @@ final class ShellNode {
                     world.random::nextLong,
                     ReplicaMetrics.none());
             host = spawn(ReplicaHost.create(replicaContext, () -> {}), "host");
-            Checkpointer.start(Adapter.toTyped(system), store, replicas, CHECKPOINTS, 4 << 20);
+            Checkpointer.start(
+                    Adapter.toTyped(system),
+                    FaultyStore.forCheckpoints(store, world.planted),
+                    replicas,
+                    CHECKPOINTS,
+                    4 << 20);
             replicas.stalls().start(id, Adapter.toTyped(system), disk::busyNanos, STALL);
         }
 

@@ -28,6 +28,12 @@ public final class Planted {
         }
     }
 
+    /** Flushes RocksDB, but leaves the dirty rows in the row cache. */
+    public static void flushWithoutDirtyRows(Store store) {
+        var engine = ((RocksStore) store).engine();
+        engine.guard().insideIfOpen("flush", engine::flush);
+    }
+
     private static SnapshotRow with(SnapshotRow row, String value) {
         try {
             return row.toBuilder()

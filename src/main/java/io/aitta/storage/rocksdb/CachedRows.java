@@ -1,0 +1,294 @@
+package io.aitta.storage.rocksdb;
+
+import io.aitta.common.KeyHash;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.RowBatch;
+import io.aitta.kv.RowReader;
+import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.storage.rocksdb.RowCache.CleanRow;
+import io.aitta.storage.rocksdb.RowCache.Key;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BiPredicate;
+import java.util.function.Function;
+import org.rocksdb.ReadOptions;
+import org.rocksdb.RocksDBException;
+import org.rocksdb.WriteBatch;
+
+/**
+ * The rows and the apply state of one replica, behind the write-back {@link RowCache}. A read looks at the dirty rows,
+ * then at the clean ones, then into RocksDB. Three rules keep that consistent:
+ *
+ * <ol>
+ *   <li>Dirty rows reach RocksDB in one batch with their apply state, and in the order of the log. So RocksDB always has
+ *       the state after some entry, and the binlog has the rest.
+ *   <li>What cannot stay in memory (a range deletion, a very large entry, a split, a snapshot, a drop) is
+ *       {@link #writeThrough written through}. It finds no dirty rows, and leaves no clean ones.
+ *   <li>Clean rows are copies of RocksDB's, and a new generation begins before either changes. A reader uses and adds
+ *       clean rows only while the generation is that of its dirty rows.
+ * </ol>
+ *
+ * <p>One thread at a time may {@link #write}, or write through. Any thread reads and writes back. Methods that throw
+ * {@link RocksDBException} must be called inside the {@link CloseGuard}.
+ */
+class CachedRows {
+    /** The epoch while clean rows are not used. */
+    private static final long BYPASS = -1;
+
+    /**
+     * @param active takes the next entry, and has the replica's apply state
+     * @param frozen the entries before those, which are being written back; empty if there are none
+     * @param epoch that of the valid clean rows, or {@link #BYPASS}
+     */
+    private record State(DirtyRows active, DirtyRows frozen, long generation, long epoch) {}
+
+    private final RowCache cache;
+    private final Engine engine;
+    private final long id;
+    private final byte[] applyStateKey;
+
+    /** Held while the replica's rows in RocksDB change. */
+    private final ReentrantLock writing = new ReentrantLock();
+
+    /** Replaced under this object's monitor, which is never held while RocksDB is called. */
+    private volatile State state;
+
+    CachedRows(RowCache cache, long id, PartitionId partition, ApplyStateRecord applyState) {
+        this.cache = cache;
+        this.engine = cache.engine;
+        this.id = id;
+        applyStateKey = RowKeys.applyState(partition);
+        state = new State(DirtyRows.none(applyState), DirtyRows.none(applyState), 0, epochFrom(0));
+    }
+
+    final ApplyStateRecord applyState() {
+        return state.active.applyState();
+    }
+
+    // ---- writing ------------------------------------------------------------------------------------------------
+
+    /** Applies an entry's rows with the next apply state. If it fails, neither has changed. */
+    final void write(RowBatch entry, ApplyStateRecord next) throws RocksDBException {
+        long bytes = DirtyRows.bytesOf(entry);
+        if (!entry.deletedRanges().isEmpty() || !cache.admits(bytes)) {
+            writeThrough(() -> {
+                try (var batch = new WriteBatch()) {
+                    Rows.add(entry, next.getDataId(), batch);
+                    commit(batch, next);
+                }
+                return null;
+            });
+            return;
+        }
+        cache.reserve(bytes);
+        synchronized (this) {
+            state = new State(state.active.plus(entry, bytes, next), state.frozen, state.generation, state.epoch);
+        }
+        cache.writeBackIfDue();
+    }
+
+    /** Runs an action that changes the replica's rows in RocksDB directly. Meanwhile the cache has none of them. */
+    final <T> T writeThrough(CloseGuard.Action<T> action) throws RocksDBException {
+        writing.lock();
+        try {
+            writeBack();
+            beginGeneration(BYPASS);
+            try {
+                return action.run();
+            } finally {
+                beginGeneration(epochFrom(state.generation));
+            }
+        } finally {
+            writing.unlock();
+        }
+    }
+
+    /** Writes a batch together with the next apply state. Only for the action of {@link #writeThrough}. */
+    final void commit(WriteBatch batch, ApplyStateRecord next) throws RocksDBException {
+        batch.put(applyStateKey, next.toByteArray());
+        engine.write(batch);
+        synchronized (this) {
+            state = new State(state.active.with(next), state.frozen, state.generation, state.epoch);
+        }
+    }
+
+    /** Generations do not repeat, so a new epoch invalidates all clean rows at once. */
+    long epochFrom(long generation) {
+        return cache.isEnabled() ? generation : BYPASS;
+    }
+
+    private synchronized void beginGeneration(long epoch) {
+        state = new State(state.active, state.frozen, state.generation + 1, epoch);
+    }
+
+    /** Gives RocksDB all that was applied before the call. If it fails, the rows stay dirty. */
+    void writeBack() throws RocksDBException {
+        var now = state;
+        if (now.active.isEmpty() && now.frozen.isEmpty()) {
+            return;
+        }
+        writing.lock();
+        try {
+            // These are left if the last attempt has failed.
+            writeFrozen();
+            freeze();
+            writeFrozen();
+        } finally {
+            writing.unlock();
+        }
+    }
+
+    private synchronized void freeze() {
+        if (!state.active.isEmpty()) {
+            state = new State(DirtyRows.none(applyState()), state.active, state.generation + 1, state.epoch);
+        }
+    }
+
+    private void writeFrozen() throws RocksDBException {
+        var frozen = state.frozen;
+        if (frozen.isEmpty()) {
+            return;
+        }
+        store(frozen);
+        // Only rows that were read are kept, so a secondary and a bulk load displace nothing. Unlike computeIfPresent,
+        // compute waits for a reader that is adding the row.
+        long epoch = state.epoch;
+        frozen.forEach((key, row) ->
+                cache.clean.asMap().compute(new Key(id, key), (same, old) -> old == null ? null : clean(row, epoch)));
+        synchronized (this) {
+            state = new State(state.active, DirtyRows.none(frozen.applyState()), state.generation, state.epoch);
+        }
+        cache.release(frozen.bytes());
+    }
+
+    void store(DirtyRows rows) throws RocksDBException {
+        try (var batch = new WriteBatch()) {
+            rows.addTo(batch, engine);
+            batch.put(applyStateKey, rows.applyState().toByteArray());
+            engine.write(batch);
+        }
+    }
+
+    private static CleanRow clean(byte[] row, long epoch) {
+        return row.length > RowCache.MAX_CLEAN_ROW_BYTES ? null : new CleanRow(row, epoch);
+    }
+
+    /** By bucket, the size of the keys and rows that RocksDB's estimates lack. */
+    final long[] dirtyBytes() {
+        var now = state;
+        var buckets = new long[KeyHash.BUCKETS];
+        now.active.addSizesTo(buckets);
+        now.frozen.addSizesTo(buckets);
+        return buckets;
+    }
+
+    // ---- reading ------------------------------------------------------------------------------------------------
+
+    /** The rows as they are now. Only for the thread that writes is this a snapshot, and only until it writes. */
+    final RowReader newest() {
+        return reader(state, engine.newest());
+    }
+
+    /** Runs a read on the rows as of one point in time, however long it takes. Called inside the guard. */
+    final <T> T atSnapshot(Function<RowReader, T> read) {
+        while (true) {
+            var at = state;
+            var snapshot = engine.db().getSnapshot();
+            try (var options = new ReadOptions().setSnapshot(snapshot)) {
+                // Otherwise the snapshot may be ahead of the dirty rows.
+                if (isCurrent(at.generation)) {
+                    return read.apply(reader(at, options));
+                }
+            } finally {
+                engine.db().releaseSnapshot(snapshot);
+            }
+        }
+    }
+
+    /**
+     * Reads rows as of one point in time, without the cost of a snapshot.
+     *
+     * @return a modifiable list, with null where there is no row. Empty if a write to RocksDB has begun meanwhile
+     */
+    final Optional<List<byte[]>> tryGet(List<byte[]> keys) throws RocksDBException {
+        var at = state;
+        var rows = new ArrayList<byte[]>(keys.size());
+        var missing = new ArrayList<byte[]>();
+        for (byte[] key : keys) {
+            byte[] row = inMemory(at, key);
+            rows.add(row);
+            if (row == null) {
+                missing.add(RowKeys.row(at.active.applyState().getDataId(), key));
+            }
+        }
+        var stored = engine.get(missing).iterator();
+        if (!missing.isEmpty() && !isCurrent(at.generation)) {
+            return Optional.empty();
+        }
+        for (int i = 0; i < rows.size(); i++) {
+            rows.set(i, rows.get(i) == null ? keep(at, keys.get(i), stored.next()) : orNull(rows.get(i)));
+        }
+        return Optional.of(rows);
+    }
+
+    private RowReader reader(State at, ReadOptions options) {
+        var stored = new RocksRows(engine, options, at.active.applyState().getDataId());
+        return new RowReader() {
+            @Override
+            public byte[] get(byte[] key) {
+                byte[] row = inMemory(at, key);
+                return row == null ? keep(at, key, stored.get(key)) : orNull(row);
+            }
+
+            @Override
+            public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+                return at.active.visit(
+                        from,
+                        to,
+                        reverse,
+                        visitor,
+                        older -> at.frozen.visit(
+                                from, to, reverse, older, oldest -> stored.visit(from, to, reverse, oldest)));
+            }
+
+            @Override
+            public Failure corrupt(String evidence) {
+                return stored.corrupt(evidence);
+            }
+        };
+    }
+
+    /** The row, {@link RowBatch#TOMBSTONE} if there is none, or null if only RocksDB knows. */
+    private byte[] inMemory(State at, byte[] key) {
+        byte[] row = at.active.get(key);
+        if (row == null) {
+            row = at.frozen.get(key);
+        }
+        if (row == null) {
+            var clean = cache.clean.getIfPresent(new Key(id, key));
+            row = clean != null && clean.epoch() == at.epoch && isCurrent(at.generation) ? clean.row() : null;
+        }
+        (row == null ? cache.misses : cache.hits).increment();
+        return row;
+    }
+
+    /** Caches what RocksDB has returned, and returns it. */
+    private byte[] keep(State at, byte[] key, byte[] rowOrNull) {
+        var clean = clean(rowOrNull == null ? RowBatch.TOMBSTONE : rowOrNull, at.epoch);
+        if (clean != null && at.epoch != BYPASS) {
+            // Checked under the key's lock: a later write-back then finds this row, and replaces it.
+            cache.clean.asMap().compute(new Key(id, key), (same, old) -> isCurrent(at.generation) ? clean : old);
+        }
+        return rowOrNull;
+    }
+
+    boolean isCurrent(long generation) {
+        return state.generation == generation;
+    }
+
+    private static byte[] orNull(byte[] row) {
+        return row == RowBatch.TOMBSTONE ? null : row;
+    }
+}

@@ -7,7 +7,7 @@ import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksIterator;
 
 /** Reads the rows of one data id. Must only be used while the read options are open. */
-class RocksRows implements RowReader {
+final class RocksRows implements RowReader {
 
     /** Small keys and rows pass through a buffer, because allocating an array in native code costs more than a copy. */
     private static final int BUFFER_BYTES = 512;

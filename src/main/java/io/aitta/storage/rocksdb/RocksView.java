@@ -201,7 +201,7 @@ final class RocksView implements ReplicaStore.View {
 
     @Override
     public void close() {
-        guard.insideIfOpen(() -> {
+        guard.insideIfOpen("close a view", () -> {
             snapshot.close();
             onClose.accept(snapshot);
         });

@@ -58,12 +58,7 @@ class LayersTest {
         "io.aitta.api", "io.aitta.api.grpc", "io.aitta.api.keys", "io.aitta.api.scan", "io.aitta.api.watch"
     };
 
-    private static final String[] PURE = {
-        "io.aitta.common",
-        "io.aitta.raft..",
-        "io.aitta.kv..",
-        "io.aitta.topology.."
-    };
+    private static final String[] PURE = {"io.aitta.common", "io.aitta.raft..", "io.aitta.kv..", "io.aitta.topology.."};
 
     @Test
     void thePurePackagesUseNoActorsClocksThreadsRandomnessOrLogging() {
@@ -327,7 +322,8 @@ class LayersTest {
     void theClassesThatTheMapNamesExist() throws IOException {
         List<Path> sources;
         try (var files = Files.walk(Path.of("src"))) {
-            sources = files.filter(file -> file.toString().matches(".*\\.(java|proto)")).toList();
+            sources = files.filter(file -> file.toString().matches(".*\\.(java|proto)"))
+                    .toList();
         }
         var known = new HashSet<String>();
         var maps = new ArrayList<>(List.of(Path.of("ARCHITECTURE.md")));
@@ -340,7 +336,9 @@ class LayersTest {
         }
         for (Path map : maps) {
             var named = MENTION.matcher(Files.readString(map)).results().map(name -> name.group(1));
-            assertThat(named.filter(name -> !known.contains(name))).as("unknown classes in %s", map).isEmpty();
+            assertThat(named.filter(name -> !known.contains(name)))
+                    .as("unknown classes in %s", map)
+                    .isEmpty();
         }
     }
 

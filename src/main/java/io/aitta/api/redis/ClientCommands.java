@@ -94,7 +94,8 @@ final class ClientCommands {
 
     private static Stream<Client> all(Request request) {
         request.services.permissions().require(request, caller -> caller.requireEverywhere(Role.ADMIN));
-        // A client that was killed is gone at once, as in Redis, although its own thread has yet to close the connection.
+        // A client that was killed is gone at once, as in Redis, although its own thread has yet to close the
+        // connection.
         return request.services.clients().all().stream().filter(client -> !client.outbox.isDisconnected());
     }
 

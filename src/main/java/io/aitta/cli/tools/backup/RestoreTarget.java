@@ -98,7 +98,8 @@ public interface RestoreTarget {
         @Override
         public void create(String name, TableBackup like, int partitions, int replicas) {
             // A table that became sharded keeps its index until its first split, but none can be created that way.
-            var options = like.options().toBuilder().setOrderedIndex(like.options().getOrderedIndex() && !like.sharded());
+            var options =
+                    like.options().toBuilder().setOrderedIndex(like.options().getOrderedIndex() && !like.sharded());
             admin().createTable(CreateTableRequest.newBuilder()
                     .setName(name)
                     .setPartitions(partitions)

@@ -178,7 +178,7 @@ final class CacheWorld implements AutoCloseable {
     private void apply(PartitionId partition, byte[] operation) {
         var replica = store.replica(partition);
         byte[] entry = Entries.evaluate(replica, 1, List.of(operation)).entry();
-        var written = RowLayout.rowsOf(EffectsCodec.decode(entry), SlotRanges.of(replica.applyState()));
+        var written = RowLayout.rowsOf(EffectsCodec.decode(entry), replica.applyState());
         replica.apply(replica.applyState().getAppliedIndex() + 1, 1, entry);
         var next = new TreeMap<>(models.get(partition).rows);
         written.deletedRanges()

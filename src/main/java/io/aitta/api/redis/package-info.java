@@ -22,6 +22,9 @@
  * waiting ({@code SubscriberCounts}). Keyspace notifications read the binlog as watches do ({@code PartitionFeed}); a
  * gap disconnects the subscribers.
  *
+ * <p><b>Client-side caching.</b> {@code Tracking} follows tables at their primaries ({@code TableFeed}), and invalidates
+ * everything when it cannot show for 2 s that it is current.
+ *
  * <p><b>Scripts</b> are Redis commands that call others over the same {@code KeySpace} ({@code ScriptCall}). The
  * client's node finds the token's source in {@code _meta} or in its cache ({@code ScriptRegistry}), and sends it
  * compressed with each call, so partitions store no scripts. The primary runs it on the replica's thread, in a pooled

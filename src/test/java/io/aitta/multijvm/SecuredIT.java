@@ -163,7 +163,12 @@ class SecuredIT {
             assertThat(catchThrowable(() -> redis.set("greeting", "bye"))).hasMessageStartingWith("NOPERM ");
             assertThat(catchThrowable(() -> redis.sentinelFailover("mymaster"))).hasMessageStartingWith("NOPERM ");
         }
-        var withToken = config.password(reader).build();
+        // A builder keeps the credentials of its first build.
+        var withToken = DefaultJedisClientConfig.builder()
+                .ssl(true)
+                .sslSocketFactory(trusting(ca.authority()).getSocketFactory())
+                .password(reader)
+                .build();
         try (var redis = RedisSentinelClient.builder()
                 .masterName("mymaster")
                 .sentinels(Set.of(new HostAndPort(HOST, node.ports().redis())))

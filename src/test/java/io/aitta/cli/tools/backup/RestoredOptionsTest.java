@@ -58,7 +58,6 @@ class RestoredOptionsTest extends BackupFixture {
                         .setMaxValueBytes(0)
                         .setKeyspaceEvents("")
                         .setRedisMode(RedisMode.REDIS_MODE_AUTO)
-                        .setOrderedIndex(false)
                         .build());
     }
 

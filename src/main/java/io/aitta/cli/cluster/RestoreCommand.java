@@ -32,7 +32,8 @@ import picocli.CommandLine.Parameters;
             "Restores all tables of a backup, or one, into the cluster.",
             "This can be another cluster, with other numbers of partitions. Missing tables are created "
                     + "with their old options. A table that has data is rejected, unless --overwrite allows the "
-                    + "loss of this data. Keys expire at the same time as before, and expired ones are left out.",
+                    + "loss of this data. Keys expire as before, later only by the time that their write takes, and "
+                    + "expired ones are left out.",
             "All files are verified first. If one is corrupt, nothing is written. Before --overwrite deletes anything, "
                     + "a dry run computes all keys and checks that the cluster accepts their sizes."
         },

@@ -158,7 +158,7 @@ final class CheckRules {
                 CHECK_VERDICT_CRITICAL,
                 CHECK_KIND_MINORITY,
                 view.warning() + ". If they are down, start them. Only if they are lost for good, see 'aitta partition"
-                        + " recover --help' and 'Most nodes are lost' in docs/TROUBLESHOOTING.md");
+                        + " recover --help' and 'Quorum lost' in docs/TROUBLESHOOTING.md");
         view.reached().stream().filter(cluster.faults()::containsKey).forEach(this::fault);
     }
 

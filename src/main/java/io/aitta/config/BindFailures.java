@@ -28,7 +28,8 @@ public final class BindFailures {
                     || cause instanceof UnknownHostException
                     || cause instanceof UnresolvedAddressException) {
                 return new ConfigException(
-                        where + "this name or address does not belong to this machine; choose another with --host",
+                        where
+                                + "this name or address does not belong to this machine; choose another with --host, or listen on another with --bind",
                         failure);
             }
         }

@@ -17,7 +17,8 @@ import java.util.regex.Pattern;
  *
  * @param id absent: the id in the data directory, or a new one
  * @param dataDir the directory for all data of the node
- * @param host the address that the node binds to, and by which others reach it
+ * @param host the name or address by which other nodes, and clients in their network, reach this one
+ * @param bind the name or address on which all ports listen; may be a wildcard address
  * @param clusterPort the port for cluster membership and requests between nodes; 0 means any free port
  * @param replicationPort the port for messages between replicas; 0 means any free port
  * @param seeds HOST:PORT of cluster ports; empty: this node bootstraps a cluster, or waits to be joined
@@ -30,6 +31,7 @@ public record NodeSettings(
         Optional<NodeId> id,
         Path dataDir,
         String host,
+        String bind,
         int clusterPort,
         int replicationPort,
         List<String> seeds,
@@ -44,6 +46,7 @@ public record NodeSettings(
                 id(section),
                 dataDir(section),
                 host(section),
+                bind(section),
                 section.integer("cluster-port", 0, 65_535),
                 section.integer("replication-port", 0, 65_535),
                 seeds(section),
@@ -69,16 +72,30 @@ public record NodeSettings(
     }
 
     private static String host(ConfigSection section) {
-        String written = section.string("host");
-        boolean inBrackets = written.startsWith("[") && written.endsWith("]");
-        String host = inBrackets ? written.substring(1, written.length() - 1) : written;
+        String host = withoutBrackets(section.string("host"));
         boolean names = isHostAndPort(HostPort.of(host, 1)) && !host.equals("0.0.0.0") && !host.equals("::");
         section.require(
                 names,
                 "host",
                 "a name or address by which other nodes and clients reach this one; a name has letters, digits, '-' and"
-                        + " '.'");
+                        + " '.' (to listen on all addresses, use --bind 0.0.0.0)");
         return host;
+    }
+
+    private static String bind(ConfigSection section) {
+        String bind = withoutBrackets(section.string("bind"));
+        if (bind.isEmpty()) {
+            return host(section);
+        }
+        section.require(
+                isHostAndPort(HostPort.of(bind, 1)),
+                "bind",
+                "a name or address of this machine without a port, or 0.0.0.0 for all its addresses");
+        return bind;
+    }
+
+    private static String withoutBrackets(String host) {
+        return host.startsWith("[") && host.endsWith("]") ? host.substring(1, host.length() - 1) : host;
     }
 
     private static List<String> seeds(ConfigSection section) {

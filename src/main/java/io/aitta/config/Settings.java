@@ -39,6 +39,7 @@ public record Settings(
             Map.entry("--node-id", "aitta.node.id"),
             Map.entry("--data-dir", "aitta.node.data-dir"),
             Map.entry("--host", "aitta.node.host"),
+            Map.entry("--bind", "aitta.node.bind"),
             Map.entry("--grpc-port", "aitta.grpc.port"),
             Map.entry("--cluster-port", "aitta.node.cluster-port"),
             Map.entry("--replication-port", "aitta.node.replication-port"),

@@ -8,10 +8,14 @@ import io.aitta.config.Settings;
 import io.aitta.storage.journal.JournalException;
 import io.aitta.storage.rocksdb.StoreException;
 import java.io.UncheckedIOException;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import sun.misc.Signal;
+import sun.misc.SignalHandler;
 
 /** Runs one node in this process. */
 public final class Main {
@@ -37,7 +41,8 @@ public final class Main {
     public static int run(ServeOptions options) {
         var signalled = new CompletableFuture<Void>();
         var ended = new CompletableFuture<Void>();
-        // The JVM exits once its shutdown hooks return, so wait until the files are closed and the log is flushed.
+        // For SIGHUP and System.exit. The JVM exits once its shutdown hooks return, so
+        // wait until the files are closed and the log is flushed.
         Runtime.getRuntime()
                 .addShutdownHook(new Thread(
                         () -> {
@@ -45,6 +50,7 @@ public final class Main {
                             ended.join();
                         },
                         "aitta-stop"));
+        Runnable restoreSignals = onStopSignal(() -> signalled.complete(null));
         try {
             return run(options, signalled);
         } finally {
@@ -52,8 +58,27 @@ public final class Main {
                 Logback.flush();
             } finally {
                 ended.complete(null);
+                restoreSignals.run();
             }
         }
+    }
+
+    /**
+     * Replaces the JVM's handlers, with which the exit status would be 128 plus the signal's number, however the node
+     * stopped. Kubernetes and Docker show that as a failure.
+     *
+     * @return restores the previous handlers
+     */
+    private static Runnable onStopSignal(Runnable stop) {
+        var previous = new HashMap<Signal, SignalHandler>();
+        for (var signal : List.of(new Signal("TERM"), new Signal("INT"))) {
+            try {
+                previous.put(signal, Signal.handle(signal, received -> stop.run()));
+            } catch (IllegalArgumentException reserved) {
+                log.warn("{} will kill this node without a graceful shutdown, because the JVM runs with -Xrs", signal);
+            }
+        }
+        return () -> previous.forEach(Signal::handle);
     }
 
     private static int run(ServeOptions options, CompletableFuture<Void> signalled) {

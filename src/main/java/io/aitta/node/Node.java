@@ -404,7 +404,7 @@ final class Node implements AutoCloseable {
         CriticalActors.watchSystem(system, clients);
         var grpc = await(GrpcServer.open(
                 clients,
-                settings.node().host(),
+                settings.node().bind(),
                 settings.grpc(),
                 admission,
                 security.protection(),
@@ -441,13 +441,13 @@ final class Node implements AutoCloseable {
         return Optional.of(settings.redis())
                 .filter(RedisSettings::enabled)
                 .map(redis ->
-                        await(RedisServer.open(clients, settings.node().host(), redis, security.protection(), node)));
+                        await(RedisServer.open(clients, settings.node().bind(), redis, security.protection(), node)));
     }
 
     private HttpServer openHttp(Security security, AdmissionControl admission, GrpcServer grpc) {
         return await(HttpServer.open(
                 system,
-                settings.node().host(),
+                settings.node().bind(),
                 settings.http(),
                 security.protection().tls(),
                 new HttpServer.Services(
@@ -605,12 +605,13 @@ final class Node implements AutoCloseable {
 
     private void logAddresses() {
         log.info(
-                "Node {} is open: clients at {}, other nodes at {}, HTTP at {}, Redis at {}",
+                "Node {} is open: clients at {}, other nodes at {}, HTTP at {}, Redis at {}; it listens on {}",
                 self,
                 HostPort.of(settings.node().host(), ports.grpc()),
                 Cluster.get(system).selfMember().address().hostPort(),
                 HostPort.of(settings.node().host(), ports.http()),
-                ports.redis() == 0 ? "no port" : HostPort.of(settings.node().host(), ports.redis()));
+                ports.redis() == 0 ? "no port" : HostPort.of(settings.node().host(), ports.redis()),
+                settings.node().bind());
     }
 
     // ---- helpers ------------------------------------------------------------------------------------------------
@@ -631,9 +632,12 @@ final class Node implements AutoCloseable {
     private HttpGuard httpGuard(Security security) {
         String host = settings.node().host();
         var protection = security.protection();
-        return protection.isOpen()
-                ? new LoopbackGuard(host, security.isInsecure())
-                : new TokenGuard(protection.access(), host);
+        if (protection.isOpen()) {
+            return new LoopbackGuard(host, security.isInsecure());
+        }
+        return BindAddressValidator.isLoopback(settings.node().bind())
+                ? new TokenGuard(protection.access(), host)
+                : new TokenGuard(protection.access());
     }
 
     private <T extends AutoCloseable> T opened(T resource) {
@@ -656,15 +660,12 @@ final class Node implements AutoCloseable {
     /** Opens the replication port, using the addresses configured for Pekko remoting. */
     private PeerConnections peerConnections(Config config, Security security) {
         var node = settings.node();
-        String bound = config.getString("pekko.remote.artery.bind.hostname");
+        String bound = NodeSystem.bindHost(config, node);
         try {
             return opened(new PeerConnections(
-                    bound.isEmpty() ? node.host() : bound,
-                    node.replicationPort(),
-                    config.getString(SOURCE_HOST),
-                    security.nodeTls()));
+                    bound, node.replicationPort(), config.getString(SOURCE_HOST), security.nodeTls()));
         } catch (IOException failure) {
-            throw BindFailures.explained(node.host(), node.replicationPort(), "--replication-port", failure);
+            throw BindFailures.explained(bound, node.replicationPort(), "--replication-port", failure);
         }
     }
 

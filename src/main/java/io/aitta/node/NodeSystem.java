@@ -27,6 +27,7 @@ import org.apache.pekko.remote.artery.tcp.SSLEngineProviderSetup;
 /** Starts the actor system of a node, which connects it with the other nodes of the cluster. */
 final class NodeSystem {
     private static final String NAME = "aitta";
+    private static final String BIND_HOST = "pekko.remote.artery.bind.hostname";
 
     private NodeSystem() {}
 
@@ -43,6 +44,12 @@ final class NodeSystem {
         }
     }
 
+    /** The address on which the two ports for other nodes listen. Pekko's setting overrides it, for these two only. */
+    static String bindHost(Config config, NodeSettings node) {
+        String ofPekko = config.getString(BIND_HOST);
+        return ofPekko.isEmpty() ? node.bind() : ofPekko;
+    }
+
     /**
      * @param replicationPort the port for replicas, which the other nodes learn from the cluster
      * @param tls absent: connections between nodes are not encrypted
@@ -55,6 +62,8 @@ final class NodeSystem {
         var own = ConfigFactory.parseMap(Map.of(
                 "pekko.remote.artery.canonical.hostname",
                 node.host(),
+                BIND_HOST,
+                bindHost(config, node),
                 "pekko.remote.artery.canonical.port",
                 node.clusterPort(),
                 "pekko.cluster.roles",
@@ -69,7 +78,7 @@ final class NodeSystem {
         } catch (RuntimeException failure) {
             for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
                 if (cause instanceof BindException || cause instanceof UnresolvedAddressException) {
-                    throw BindFailures.explained(node.host(), node.clusterPort(), "--cluster-port", cause);
+                    throw BindFailures.explained(bindHost(config, node), node.clusterPort(), "--cluster-port", cause);
                 }
             }
             throw failure;

@@ -18,17 +18,18 @@ public final class BindAddressValidator {
     /**
      * Checks that other machines cannot reach an unprotected node by accident.
      *
-     * @param host the address for the ports. A name that cannot be resolved passes, because the ports cannot be opened
+     * @param bind the address on which the ports listen. A name that cannot be resolved passes, because the ports cannot be opened
      *     on it anyway
      * @throws ConfigException if other machines can reach the node, its protection is incomplete, and
      *     {@code aitta.security.insecure} is off
      */
-    static void check(String host, SecuritySettings settings) {
+    static void check(String bind, SecuritySettings settings) {
         List<String> missing = missing(settings);
-        if (missing.isEmpty() || settings.insecure() || isLoopback(host)) {
+        if (missing.isEmpty() || settings.insecure() || isLoopback(bind)) {
             return;
         }
-        throw new ConfigException("aitta.node.host = " + host + " can be reached from other machines, and there is no "
+        throw new ConfigException("this node would listen on " + bind
+                + " (--bind, or else --host), which other machines can reach, and there is no "
                 + String.join(", no ", missing)
                 + ": set them (see docs/SECURITY.md), bind to 127.0.0.1, or use --insecure if nobody else can reach"
                 + " this network");
@@ -77,7 +78,8 @@ public final class BindAddressValidator {
         return missing;
     }
 
-    private static boolean isLoopback(String host) {
+    /** Whether only this machine can reach a name or address. True for a name that cannot be resolved. */
+    public static boolean isLoopback(String host) {
         return Arrays.stream(addresses(host)).allMatch(InetAddress::isLoopbackAddress);
     }
 

@@ -64,7 +64,7 @@ public final class Security implements AutoCloseable {
      */
     public static Security open(Settings settings) {
         var security = SecuritySettings.read(settings);
-        BindAddressValidator.check(settings.node().host(), security);
+        BindAddressValidator.check(settings.node().bind(), security);
         BindAddressValidator.checkSeeds(settings.node().host(), settings.node().seeds());
         return new Security(security);
     }

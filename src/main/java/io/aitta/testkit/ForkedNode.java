@@ -43,7 +43,8 @@ public class ForkedNode {
     private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(25);
     private static final long POLL_MILLIS = 50;
     private static final int LOG_TAIL_LINES = 60;
-    private static final int EXIT_AFTER_SIGTERM = 128 + 15;
+    /** The status if SIGTERM arrives while the JVM starts, before the node handles signals. */
+    private static final int EXIT_AFTER_EARLY_SIGTERM = 128 + 15;
 
     private final String id;
     private final String host;
@@ -275,7 +276,7 @@ public class ForkedNode {
         resume();
         process.destroy();
         int status = awaitExit();
-        if (status != 0 && status != EXIT_AFTER_SIGTERM) {
+        if (status != 0 && status != EXIT_AFTER_EARLY_SIGTERM) {
             throw failure("has exited with status " + status + " instead of stopping gracefully");
         }
     }

@@ -108,6 +108,7 @@ class SettingsTest {
                 "aitta.grpc.port | http | a whole number from 0 to 65,535",
                 "aitta.http.port | -1 | a whole number from 0 to 65,535",
                 "aitta.node.weight | 10001 | a whole number from 0 to 10,000",
+                "aitta.node.bind | 0.0.0.0:7400 | a name or address of this machine without a port",
                 "aitta.node.host | 0.0.0.0 | a name or address by which other nodes",
                 "aitta.node.zone | a/b | 1 to 64 letters",
                 "aitta.node.data-dir | ' ' | the name of a directory",

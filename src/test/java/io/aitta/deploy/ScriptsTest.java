@@ -73,7 +73,6 @@ class ScriptsTest {
                 .hasToString("/var/lib/" + unit.get("StateDirectory").replace("%i", "n1"));
         assertThat(unit)
                 .containsEntry("KillSignal", "SIGTERM")
-                .containsEntry("SuccessExitStatus", "143")
                 .containsEntry("RestartPreventExitStatus", "2")
                 .containsEntry("User", "aitta");
     }

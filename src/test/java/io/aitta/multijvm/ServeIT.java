@@ -2,8 +2,10 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.cli.Aitta;
 import java.io.IOException;
+import java.net.Socket;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -51,6 +54,13 @@ class ServeIT {
                 .isEqualTo("aitta: this machine cannot find the address of nosuch.invalid; correct --host, or the name"
                         + " service (DNS, /etc/hosts)\n");
         assertThat(result.status()).isEqualTo(3);
+    }
+
+    @Test
+    void anUnprotectedNodeDoesNotListenOnAllAddresses() {
+        var result = serve("--host", "127.0.0.1", "--bind", "0.0.0.0");
+        assertThat(result.err()).contains("would listen on 0.0.0.0", "--insecure");
+        assertThat(result.status()).isEqualTo(2);
     }
 
     /** An uncaught error of the JVM kills only one thread. The other threads would keep the process alive. */
@@ -173,6 +183,34 @@ class ServeIT {
             return files.filter(file -> file.getFileName().toString().contains(part))
                     .max(Comparator.naturalOrder())
                     .orElseThrow();
+        }
+    }
+
+    // ---- it runs -------------------------------------------------------------------------------------------------
+
+    /** The command is in the position of one behind a forwarded port: it cannot reach the advertised address. */
+    @Test
+    void aNodeListensOnItsBindAddressAndExitsWithZeroAfterSigterm() throws IOException {
+        try (var node = Program.aitta(dir, serveWords("--host", "127.0.0.2", "--bind", "127.0.0.1"))) {
+            Await.until(() -> "the node is open: " + node.errors(), Duration.ofMinutes(2), () -> node.output()
+                    .contains("it listens on 127.0.0.1"));
+            var ports = Pattern.compile("127\\.0\\.0\\.2:(\\d+)")
+                    .matcher(node.output()
+                            .lines()
+                            .filter(line -> line.contains("is open"))
+                            .findFirst()
+                            .orElseThrow())
+                    .results()
+                    .map(found -> Integer.parseInt(found.group(1)))
+                    .toList();
+            assertThat(ports).as("gRPC, cluster, HTTP and Redis").hasSize(4);
+            for (int port : ports) {
+                new Socket("127.0.0.1", port).close();
+            }
+            var set = Program.run(dir, "--endpoints", "127.0.0.1:" + ports.get(0), "--timeout", "1m", "set", "a", "b");
+            assertThat(set.out()).as(set.err()).isEqualTo("OK\n");
+            node.terminate();
+            assertThat(node.result().status()).isZero();
         }
     }
 

@@ -26,12 +26,12 @@ class BindAddressValidatorTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"10.0.0.1", "192.0.2.7", "2001:db8::1"})
+    @ValueSource(strings = {"10.0.0.1", "192.0.2.7", "2001:db8::1", "0.0.0.0", "::"})
     void an_unprotected_public_address_is_rejected_with_what_is_missing_and_what_to_do(String host) {
         assertThatThrownBy(() -> BindAddressValidator.check(host, settings(false, false, false, false)))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContainingAll(
-                        "aitta.node.host = " + host,
+                        "listen on " + host,
                         "aitta.security.tls",
                         "aitta.security.node-tls",
                         "aitta.security.token-file",

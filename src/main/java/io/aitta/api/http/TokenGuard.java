@@ -8,6 +8,7 @@ import io.aitta.security.Role;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Locale;
+import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
@@ -18,7 +19,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  *   <li>Writing a key needs the role read-write for its table.
  *   <li>Other requests need the role read-only for the table that they name. Reading data without naming a table needs
  *       this role for all tables.
- *   <li>The state of the cluster needs any valid token. Callers on this machine can read it without one.
+ *   <li>The state of the cluster needs any valid token. If the port listens only on loopback, it can be read without one.
  * </ul>
  *
  * <p>The token comes as {@code Bearer}, or as the password of {@code Basic}, which browsers can send.
@@ -27,19 +28,35 @@ public final class TokenGuard implements HttpGuard {
     private static final int MAX_ENCODED = 2_048;
 
     private final Authorizer access;
-    private final HttpGuard here;
+    /** Decides who may read the state of the cluster without a token; empty if nobody may. */
+    private final Optional<HttpGuard> here;
 
-    /** @param ownHost the host name of this node */
+    /**
+     * For a port that listens only on loopback.
+     *
+     * @param ownHost the host name of this node
+     */
     public TokenGuard(Authorizer access, String ownHost) {
         this.access = access;
-        this.here = new LoopbackGuard(ownHost);
+        this.here = Optional.of(new LoopbackGuard(ownHost));
+    }
+
+    /**
+     * For a port that other machines can reach. A caller's loopback address proves nothing there: port forwarding and
+     * sidecar proxies give one to remote callers.
+     */
+    public TokenGuard(Authorizer access) {
+        this.access = access;
+        this.here = Optional.empty();
     }
 
     @Override
     public Verdict judge(HttpRequest request, Wanted wanted) {
         if (wanted.need() == RequiredPermission.NOTHING
                 || wanted.need() == RequiredPermission.READ
-                        && here.judge(request, wanted).rejection().isEmpty()) {
+                        && here.filter(guard ->
+                                        guard.judge(request, wanted).rejection().isEmpty())
+                                .isPresent()) {
             return Verdict.admitted(NOBODY_KNOWS);
         }
         String who = NOBODY_KNOWS;

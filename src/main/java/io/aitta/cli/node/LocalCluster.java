@@ -36,8 +36,8 @@ import java.util.stream.Collectors;
  */
 public final class LocalCluster implements AutoCloseable {
     private static final Duration STOP_LIMIT = Duration.ofSeconds(20);
-    /** The exit codes after SIGKILL and SIGTERM, which users send to try out a failover. */
-    private static final Set<Integer> STOPPED_BY_USER = Set.of(128 + 9, 128 + 15);
+    /** The exit codes after SIGTERM, SIGKILL, and SIGTERM while the JVM starts. Users send these to try out a failover. */
+    private static final Set<Integer> STOPPED_BY_USER = Set.of(0, 128 + 9, 128 + 15);
 
     private static final int LOG_TAIL_LINES = 20;
     /**

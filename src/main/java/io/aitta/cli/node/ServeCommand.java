@@ -24,14 +24,14 @@ import picocli.CommandLine.Option;
         description = {
             "Runs one node.",
             "SIGTERM or Ctrl-C stops the node. It first transfers its primaries to other nodes. The exit "
-                    + "status is then 143 or 130, as usual after a signal.",
+                    + "status is then 0.",
             "Options override the configuration file, which overrides the defaults. reference.conf "
                     + "explains all settings. AITTA_JAVA_OPTS sets options for the Java VM, such as -Xmx2g.",
             "A new cluster bootstraps when all nodes in --seeds are running: give its first nodes the same "
                     + "list, in any order. A node without seeds bootstraps a cluster of its own. After a restart a node "
                     + "finds its cluster without seeds, and any majority of the nodes is enough for the cluster to "
                     + "start again.",
-            "A node that other machines can reach needs TLS and tokens (aitta.security in the "
+            "A node that listens on another address than loopback needs TLS and tokens (aitta.security in the "
                     + "configuration file), or --insecure."
         },
         footer = {
@@ -55,8 +55,14 @@ public final class ServeCommand implements Callable<Integer> {
     @Option(
             names = "--host",
             paramLabel = "H",
-            description = "The address to listen on. Clients and other nodes must be able to reach it.")
+            description = "The name or address by which other nodes and clients reach this one (default: 127.0.0.1).")
     private String host;
+
+    @Option(
+            names = "--bind",
+            paramLabel = "H",
+            description = "The address on which all ports listen; 0.0.0.0 for all addresses (default: --host).")
+    private String bind;
 
     @Option(names = "--grpc-port", paramLabel = "PORT", description = "The port for clients (default: 7400).")
     private Integer grpcPort;
@@ -150,6 +156,7 @@ public final class ServeCommand implements Callable<Integer> {
         flags.put("--node-id", nodeId);
         flags.put("--data-dir", dataDir == null ? null : dataDir.toString());
         flags.put("--host", host);
+        flags.put("--bind", bind);
         flags.put("--grpc-port", port("--grpc-port", grpcPort));
         flags.put("--cluster-port", port("--cluster-port", clusterPort));
         flags.put("--replication-port", port("--replication-port", replicationPort));

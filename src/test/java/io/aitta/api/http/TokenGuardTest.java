@@ -30,6 +30,7 @@ class TokenGuardTest {
     private final String admin = Tokens.create();
     private final String reader = Tokens.create();
     private final String owner = Tokens.create();
+    private TokenAuthorizer access;
     private HttpGuard guard;
 
     @BeforeEach
@@ -40,7 +41,8 @@ class TokenGuardTest {
                         TokenFile.line("ops", admin, TokenFile.grants("admin")),
                         TokenFile.line("reader", reader, TokenFile.grants("read-only:mine")),
                         TokenFile.line("owner", owner, TokenFile.grants("admin:mine"))));
-        guard = new TokenGuard(new TokenAuthorizer(TokenFile.read(file)), HERE);
+        access = new TokenAuthorizer(TokenFile.read(file));
+        guard = new TokenGuard(access, HERE);
     }
 
     @Test
@@ -58,6 +60,15 @@ class TokenGuardTest {
                 .isEmpty();
         assertThat(rejection(ELSEWHERE, "Bearer " + reader, RequiredPermission.READ, "other"))
                 .contains("403 PERMISSION_DENIED");
+    }
+
+    @Test
+    void on_a_port_that_other_machines_reach_a_loopback_address_does_not_replace_a_token() {
+        guard = new TokenGuard(access);
+        assertThat(rejection(HERE, null, RequiredPermission.NOTHING, null)).isEmpty();
+        assertThat(rejection(HERE, null, RequiredPermission.READ, null)).contains("401 NO_TOKEN");
+        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ, null))
+                .isEmpty();
     }
 
     @Test

@@ -5,7 +5,7 @@ import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.Store;
 import java.time.Duration;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -76,7 +76,7 @@ public final class Checkpointer {
     }
 
     private void flush() {
-        var applied = new HashMap<LocalReplica, Input.StoreFlushed>();
+        var applied = new LinkedHashMap<LocalReplica, Input.StoreFlushed>();
         for (var replica : replicas.all()) {
             // This was applied before the flush starts, so it is on disk when the flush completes.
             var applyState = replica.store().applyState();

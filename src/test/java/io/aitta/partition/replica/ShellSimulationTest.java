@@ -1,11 +1,14 @@
 package io.aitta.partition.replica;
 
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import io.aitta.Tier;
+import io.aitta.common.NodeId;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -48,7 +51,29 @@ class ShellSimulationTest {
         long first = single != null ? single : 1;
         long count = single != null ? 1 : Tier.seeds("aitta.shell.seeds", 1, 5);
         for (long seed = first; seed < first + count; seed++) {
-            run(seed, ShellBug.NONE);
+            run(seed, ShellBug.NONE, "world");
+        }
+    }
+
+    /** Otherwise a seed that has passed a hundred times could still fail, and its failure could not be repeated. */
+    @Test
+    @Tag("slow")
+    void repeatsTheSameRunForTheSameSeed() {
+        assertThat(run(2, ShellBug.NONE, "first")).isEqualTo(run(2, ShellBug.NONE, "second"));
+    }
+
+    /** Pekko's default circuit breaker would open after five failed recoveries, and stay open for a minute. */
+    @Test
+    @Tag("slow")
+    void replicasCatchUpAfterManyOfThemFailedToOpenTheirBinlogs() {
+        try (var world = new ShellWorld(3, ShellBug.NONE, directory, event -> {})) {
+            world.time.after(SECONDS.toNanos(6), () -> {
+                var node = world.node(new NodeId("n3"));
+                node.process().ifPresent(running -> node.kill());
+                node.disk().fail(SECONDS.toNanos(2));
+                world.restart(node);
+            });
+            world.run();
         }
     }
 
@@ -61,7 +86,7 @@ class ShellSimulationTest {
 
         for (long seed = 1; seed <= MAX_TO_FIND; seed++) {
             try {
-                run(seed, planted);
+                run(seed, planted, planted.name());
             } catch (AssertionError found) {
                 System.out.println(planted + " was found with "
                         + found.getMessage().lines().findFirst().orElseThrow());
@@ -71,10 +96,12 @@ class ShellSimulationTest {
         fail("not found in " + MAX_TO_FIND + " worlds");
     }
 
-    private void run(long seed, ShellBug planted) {
+    /** @return what happened */
+    private List<String> run(long seed, ShellBug planted, String name) {
         List<String> trace = new ArrayList<>();
-        try (var world = new ShellWorld(seed, planted, directory.resolve(planted + "-" + seed), trace::add)) {
+        try (var world = new ShellWorld(seed, planted, directory.resolve(name + "-" + seed), trace::add)) {
             world.run();
+            return trace;
         } catch (AssertionError | RuntimeException broken) {
             throw new AssertionError(
                     "seed " + seed + ": " + broken + "\n" + String.join("\n", trace)

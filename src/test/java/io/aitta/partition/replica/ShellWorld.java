@@ -150,6 +150,10 @@ final class ShellWorld implements AutoCloseable {
         return isQuiet;
     }
 
+    ShellNode node(NodeId id) {
+        return nodes.get(id);
+    }
+
     Set<NodeId> ids() {
         return nodes.keySet();
     }

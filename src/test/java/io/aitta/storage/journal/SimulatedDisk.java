@@ -74,15 +74,16 @@ public final class SimulatedDisk {
 
     /** Configuration for an ActorSystem that keeps its events and snapshots here. */
     public Config config() {
-        return ConfigFactory.parseMap(Map.of(
-                "aitta.simulated-journal.class",
-                EventPlugin.class.getName(),
-                "aitta.simulated-journal." + ID,
-                id,
-                "aitta.simulated-checkpoints.class",
-                CheckpointPlugin.class.getName(),
-                "aitta.simulated-checkpoints." + ID,
-                id));
+        return plugin("aitta-journal-plugin", EventPlugin.class)
+                .atPath("aitta.simulated-journal")
+                .withFallback(
+                        plugin("aitta-snapshot-plugin", CheckpointPlugin.class).atPath("aitta.simulated-checkpoints"));
+    }
+
+    /** @param common the settings that a node's own plugins have, such as those of the circuit breaker */
+    private Config plugin(String common, Class<?> type) {
+        return ConfigFactory.parseMap(Map.of("class", type.getName(), ID, id))
+                .withFallback(ConfigFactory.load().getConfig(common));
     }
 
     /** Completes no writes for this time, from now on. */

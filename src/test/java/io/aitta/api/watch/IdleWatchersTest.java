@@ -3,6 +3,7 @@ package io.aitta.api.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.LiveHeap;
 import io.aitta.api.Eventually;
 import io.aitta.api.OpenServer;
 import io.aitta.common.PartitionId;
@@ -43,9 +44,9 @@ class IdleWatchersTest {
             }
             watch(channels, 200);
             int threadsBefore = ManagementFactory.getThreadMXBean().getThreadCount();
-            long bytesBefore = usedBytes();
+            long bytesBefore = LiveHeap.bytes();
             watch(channels, STREAMS - 200);
-            long bytes = (usedBytes() - bytesBefore) / (STREAMS - 200);
+            long bytes = (LiveHeap.bytes() - bytesBefore) / (STREAMS - 200);
             System.out.println("a quiet watch of 16 partitions takes " + bytes + " bytes, its client included");
             assertThat(bytes).isLessThan(MAX_BYTES);
             assertThat(ManagementFactory.getThreadMXBean().getThreadCount()).isLessThan(threadsBefore + 10);
@@ -77,14 +78,6 @@ class IdleWatchersTest {
             assertThat(failure).hasValue(null);
             assertThat(standing.get()).isEqualTo(expected);
         });
-    }
-
-    private static long usedBytes() {
-        for (int i = 0; i < 3; i++) {
-            System.gc();
-        }
-        var runtime = Runtime.getRuntime();
-        return runtime.totalMemory() - runtime.freeMemory();
     }
 
     private final class Watcher implements StreamObserver<WatchResponse> {

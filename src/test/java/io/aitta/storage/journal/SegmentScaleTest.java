@@ -2,6 +2,7 @@ package io.aitta.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.LiveHeap;
 import io.aitta.storage.journal.SegmentRecord.Kind;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -26,13 +27,13 @@ class SegmentScaleTest {
     @Test
     void aLargeLogIsRecoveredQuicklyIntoASmallIndex() throws IOException {
         long rows = fill();
-        long heapBefore = usedHeap();
+        long heapBefore = LiveHeap.bytes();
         long cpuBefore = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
         long begun = System.nanoTime();
         try (var log = SegmentLog.open(Segment.Disk.REAL, directory, SEGMENT_BYTES)) {
             double seconds = (System.nanoTime() - begun) / 1e9;
             double cpuSeconds = (ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime() - cpuBefore) / 1e9;
-            long heap = usedHeap() - heapBefore;
+            long heap = LiveHeap.bytes() - heapBefore;
             var random = new Random(1);
             begun = System.nanoTime();
             for (int read = 0; read < 1_000; read++) {
@@ -75,10 +76,5 @@ class SegmentScaleTest {
 
     private static String id(int replica) {
         return "node-1|users@3/" + replica;
-    }
-
-    private static long usedHeap() {
-        System.gc();
-        return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
     }
 }

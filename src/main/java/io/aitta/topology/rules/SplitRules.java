@@ -35,6 +35,12 @@ final class SplitRules {
                 ErrorReason.BAD_PARTITIONS,
                 "partitions",
                 "set the number of partitions, or cancel");
+        Validation.rejectField(
+                Integer.compareUnsigned(split.getPartitions(), KeyHash.BUCKETS) > 0,
+                ErrorReason.BAD_PARTITIONS,
+                "partitions",
+                "a table can have at most " + KeyHash.BUCKETS + " partitions, not "
+                        + Integer.toUnsignedString(split.getPartitions()));
         TableInfo table = Validation.table(topology, name);
         int wanted = split.getCancel() ? table.partitions() : split.getPartitions();
         Validation.rejectIf(
@@ -43,10 +49,10 @@ final class SplitRules {
                 "table '" + name + "' is a single-partition table; convert it first: aitta table alter " + name
                         + " --sharded");
         Validation.rejectIf(
-                wanted < table.partitions() || wanted > KeyHash.BUCKETS,
+                wanted < table.partitions(),
                 ErrorReason.BAD_PARTITIONS,
                 "table '" + name + "' can have " + table.partitions() + " to " + KeyHash.BUCKETS + " partitions, not "
-                        + Integer.toUnsignedString(wanted) + "; partitions are never merged");
+                        + wanted + "; partitions are never merged");
         TableInfo changed = table.withPartitionsWanted(wanted);
         TableRules.checkLimits(topology, changed, ErrorReason.BAD_PARTITIONS);
         var next = topology.toBuilder();

@@ -119,6 +119,11 @@ class AdminRejectionsTest {
                         "zone",
                         "1 to 64"),
                 no(SplitTableRequest.newBuilder().setName("default"), "BAD_PARTITIONS", "partitions", "or cancel"),
+                no(
+                        SplitTableRequest.newBuilder().setName("default").setPartitions(257),
+                        "BAD_PARTITIONS",
+                        "partitions",
+                        "at most 256"),
                 no(GetInfoRequest.newBuilder().setNode("n9"), "NODE_NOT_FOUND", "node", "there are: n1, n2"),
                 no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),

@@ -42,7 +42,7 @@ class SplitPolicyTest {
         }
         assertThat(partitions()).extracting(PartitionInfo::slots).containsExactlyInAnyOrderElementsOf(plan);
         assertThatThrownBy(() -> request(10)).hasMessageContaining("never merged");
-        assertThatThrownBy(() -> request(257)).hasMessageContaining("11 to 256");
+        assertThatThrownBy(() -> request(257)).hasMessageContaining("at most 256");
     }
 
     @Test

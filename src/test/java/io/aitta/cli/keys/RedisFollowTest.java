@@ -82,6 +82,44 @@ class RedisFollowTest extends SingleNodeFixture {
         }
     }
 
+    @Test
+    void finishWaitsForAWriterThatOnlyDeletesButNotForExpiry() throws Exception {
+        try (var server = new RealRedis(directory);
+                var redis = new EveryType(server.address());
+                var copy = new EveryType(aitta.redisAddress())) {
+            redis.run("CONFIG SET repl-diskless-sync-delay 0");
+            String command = "import redis://127.0.0.1:" + server.address().getPort() + " --progress-file "
+                    + directory.resolve("progress");
+            var stop = new AtomicBoolean();
+            var writer = CompletableFuture.runAsync(() -> {
+                while (!stop.get()) {
+                    redis.run("INCR counter");
+                    Await.pass(Duration.ofMillis(5));
+                }
+            });
+            try {
+                followUntilKilled(command + " --follow", copy);
+            } finally {
+                stop.set(true);
+                writer.join();
+            }
+            // One of them expires every 100 ms, for longer than this test may take.
+            for (int i = 1; i <= 1_500; i++) {
+                redis.run("SET brief" + i + " v PX " + 100 * i);
+            }
+            redis.jedis().eval("for i = 1, 100 do redis.call('set', 'old' .. i, 'v') end");
+            var finish = CompletableFuture.supplyAsync(() -> new Shell(endpoints()).runLine(command + " --finish"));
+            for (int i = 1; i <= 100; i++) {
+                redis.run("DEL old" + i);
+                Await.pass(Duration.ofMillis(30));
+            }
+
+            assertThat(finish.join().out()).startsWith("imported ");
+            assertThat(copy.jedis().keys("old*")).isEmpty();
+            assertThat(redis.jedis().keys("brief*")).isNotEmpty();
+        }
+    }
+
     private static Object lastDelivered(EveryType side) {
         return side.jedis().xinfoGroups("jobs").get(0).getLastDeliveredId();
     }

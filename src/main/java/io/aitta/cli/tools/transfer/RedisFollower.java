@@ -115,6 +115,7 @@ public final class RedisFollower {
     private Position saved;
     private long savedNanos;
     private long writtenNanos;
+    private long deletedNanos;
     private int reconnects;
     private volatile boolean stopped;
 
@@ -278,7 +279,7 @@ public final class RedisFollower {
         save(false);
         confirmAll();
         reconnects = 0;
-        writtenNanos = System.nanoTime();
+        writtenNanos = deletedNanos = System.nanoTime();
         try (var lag = new ReplicationLag(address)) {
             do {
                 long waitMillis = applied.equals(read) ? IDLE_MILLIS : 0;
@@ -293,9 +294,16 @@ public final class RedisFollower {
                 lag.update(applied.offset);
                 target.followed(applied.changes, lag.text() + (finishes ? "  waiting for the writers to stop" : ""));
                 checkStopped();
-            } while (!finishes || lag.reachedNanos() - writtenNanos < QUIET.toNanos());
+            } while (!finishes || !haveWritersStopped(lag));
         }
         confirmAll();
+    }
+
+    /** Deletions look the same whether a client has sent them or a key has expired. Only Redis's counter tells. */
+    private boolean haveWritersStopped(ReplicationLag lag) {
+        long quietSince = lag.reachedNanos() - QUIET.toNanos();
+        return writtenNanos - quietSince <= 0
+                && (deletedNanos - quietSince <= 0 || lag.writtenNanos() - quietSince <= 0);
     }
 
     private void add(RedisTransaction transaction, long offset) {
@@ -312,6 +320,8 @@ public final class RedisFollower {
         read = new Position(offset, transaction.database(), changes);
         if (transaction.isFromWriter()) {
             writtenNanos = System.nanoTime();
+        } else if (!transaction.commands().isEmpty()) {
+            deletedNanos = System.nanoTime();
         }
     }
 

@@ -101,6 +101,12 @@ final class RedisSource implements AutoCloseable {
                 .orElseThrow(() -> new JedisDataException("INFO has no " + field + "; Redis 5 or later is needed")));
     }
 
+    /** A number that changes when a client writes, to any database, but not when keys expire or are evicted. */
+    long writeCounter() {
+        return Long.parseLong(info("persistence", "rdb_changes_since_last_save")
+                .orElseThrow(() -> new JedisDataException("INFO has no rdb_changes_since_last_save")));
+    }
+
     private Optional<String> info(String section, String field) {
         return call("INFO", section)
                 .text()

@@ -23,6 +23,8 @@ final class ReplicationLag implements AutoCloseable {
     private RedisSource source;
     private long sampledNanos = System.nanoTime() - INTERVAL.toNanos();
     private long reachedNanos = sampledNanos;
+    private long writeCounter = -1;
+    private long writtenNanos = sampledNanos;
     private String text;
 
     ReplicationLag(RedisAddress address) {
@@ -39,6 +41,9 @@ final class ReplicationLag implements AutoCloseable {
         try {
             source = source == null ? new RedisSource(address) : source;
             long offset = source.replication("master_repl_offset");
+            long counter = source.writeCounter();
+            writtenNanos = counter == writeCounter ? writtenNanos : now;
+            writeCounter = counter;
             pending.add(new Sample(now, offset));
             while (!pending.isEmpty() && pending.peek().offset <= appliedOffset) {
                 reachedNanos = pending.remove().nanos;
@@ -59,6 +64,11 @@ final class ReplicationLag implements AutoCloseable {
     /** The {@link System#nanoTime} up to which all changes of Redis are known to be applied. */
     long reachedNanos() {
         return reachedNanos;
+    }
+
+    /** The {@link System#nanoTime} at which a client was last seen to have written, to any database. */
+    long writtenNanos() {
+        return writtenNanos;
     }
 
     String text() {

@@ -65,7 +65,9 @@ final class ScriptCommands {
     }
 
     private static Plan evaluate(Request request, RedisCommand command) {
+        var tracker = request.client.tracker;
         var script = command.getScript().toBuilder()
+                .setCallerTracksKeys(tracker != null && tracker.mode != Tracker.Mode.BCAST && tracker.tracksNextRead())
                 .setCallerMayWrite(request.client.may(Role.READ_WRITE, request.client.table));
         return new CommandPlanner(request, command.toBuilder().setScript(script).build()).plan();
     }

@@ -1,6 +1,7 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpace;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -47,6 +48,13 @@ final class ScriptCall {
     private final int keyCount;
     private final boolean isReadOnly;
 
+    /** The keys whose changes invalidate the caller's cache; null if it has none. */
+    private Set<ByteString> tracked;
+    /** A key that was used and is not in {@link #tracked}; null if there is none. */
+    private ByteString untracked;
+    /** The reply of a script that writes is not one to cache. */
+    private boolean hasWritten;
+
     /**
      * The receiving node turns EVAL into EVALSHA, and attaches the script. Read-only scripts run on the primary too.
      * All count as SHRINK, because the rule for full disks applies to each of their commands.
@@ -76,7 +84,16 @@ final class ScriptCall {
     }
 
     private RedisReply run(KeySpace keys) {
-        return ScriptEngine.run(this, keys);
+        hasWritten = false;
+        untracked = null;
+        tracked = script().getCallerTracksKeys() ? Set.copyOf(declaredKeys()) : null;
+        var reply = ScriptEngine.run(this, keys);
+        if (untracked != null && !hasWritten) {
+            throw RedisException.limit("the script has read the key '" + TextFormat.escapeBytes(untracked)
+                    + "', which it does not declare, so CLIENT TRACKING could not invalidate its reply; "
+                    + "declare the key, or use a connection without tracking");
+        }
+        return reply;
     }
 
     /** See {@link KeySpace#maxBytes}. */
@@ -130,6 +147,13 @@ final class ScriptCall {
         }
         if (definition.access() == DataCommand.Access.GROW) {
             keys.requireDiskSpace();
+        }
+        hasWritten |= !definition.isRead();
+        if (tracked != null && untracked == null) {
+            untracked = DataCommands.keysOf(command).stream()
+                    .filter(key -> !tracked.contains(key))
+                    .findFirst()
+                    .orElse(null);
         }
         return DataCommands.runNested(command, call.table(), keys);
     }

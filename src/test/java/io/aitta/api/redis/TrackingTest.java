@@ -46,6 +46,23 @@ class TrackingTest extends RedisNodeFixture {
         expect(send(client, "SETNX a unchanged"), "0");
     }
 
+    @Test
+    void aScriptTracksItsDeclaredKeysAndIsRejectedIfItOnlyReadsAnother() {
+        track("OPTOUT");
+        String read = "return redis.call('get','a')";
+        assertThat(client.call("EVAL", read, "1", "{a}other"))
+                .asString()
+                .contains("key 'a', which it does not declare");
+        expect(send(client, "CLIENT CACHING NO"), "OK");
+        assertThat(client.call("EVAL", read, "1", "{a}other")).isNull();
+        assertThat(client.call("EVAL", "redis.call('incr','{a}b') " + read, "1", "{a}other"))
+                .isNull();
+
+        assertThat(client.call("EVAL_RO", read, "1", "a")).isNull();
+        write("SET a 1");
+        expect(client, "[invalidate, [a]]");
+    }
+
     /** The commands of rueidis and valkey-go. */
     @Test
     void optInCoversTheNextTransactionOnly() {

@@ -107,6 +107,30 @@ groups:
           summary: "The disk of node {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           description: "A node with a full disk cannot write. Add nodes or space, or delete data."
 
+      - alert: AittaMemoryNearLimit
+        expr: process_resident_memory_bytes / process_memory_limit_bytes > 0.9 and on (instance) aitta_build_info
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory"
+          description: "The system kills it at the limit. Raise the limit, or lower -Xmx or aitta.store.block-cache: see 'Out of memory' in docs/TROUBLESHOOTING.md."
+
+      - alert: AittaCertificateExpiresSoon
+        expr: (aitta_certificate_expiry_timestamp_seconds - time()) and aitta_certificate_renewal_due == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "aitta check names the file. Replace it; the node reloads it without a restart."
+
+      - alert: AittaCertificateExpiresNow
+        expr: (aitta_certificate_expiry_timestamp_seconds - time() < 2 * 86400) and aitta_certificate_renewal_due == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires within two days, or has expired"
+          description: "New connections fail from then on. See 'Certificate expired' in docs/TROUBLESHOOTING.md."
+
       - alert: AittaRequestsAreRejected
         expr: sum by (instance) (rate(aitta_errors_total{reason="OVERLOADED"}[5m])) > 1
         for: 5m

@@ -30,6 +30,8 @@ public final class ElementCodec {
 
     private static final Set<String> SET_REMOVALS = Set.of("srem", "spop");
 
+    private static final int SHORT_CURSOR_BYTES = 64;
+
     /** @param next the cursor of the next page; empty after the last */
     public record Page(List<Element> elements, ByteString next) {}
 
@@ -116,9 +118,16 @@ public final class ElementCodec {
      * Reads a page, which has at least one row but may have no element.
      *
      * @param cursor empty for the first page
+     * @param byScore whether a sorted set is read in the order of its scores; ignored for other types
      */
     public static Page read(
-            KeySpace keys, ByteString key, ValueType type, ByteString cursor, long maxCount, long maxBytes)
+            KeySpace keys,
+            ByteString key,
+            ValueType type,
+            ByteString cursor,
+            long maxCount,
+            long maxBytes,
+            boolean byScore)
             throws Rejected {
         var rows = Elements.open(keys, key, type, 0);
         var codec = new ElementCodec(type);
@@ -130,21 +139,26 @@ public final class ElementCodec {
         long[] bytes = {0};
         ByteString[] next = {ByteString.EMPTY};
         var hash = type == VALUE_TYPE_HASH ? new HashValue(rows) : null;
+        ByteString[] last = {ByteString.EMPTY};
+        boolean isIndex = byScore && type == VALUE_TYPE_SORTED_SET;
         BiPredicate<ByteString, ByteString> visitor = (name, value) -> {
-            var element = hash == null
-                    ? codec.elementOf(name, value)
-                    : Optional.of(Element.field(name, value, hash.expiresAt(name)));
+            var element = hash != null
+                    ? Optional.of(Element.field(name, value, hash.expiresAt(name)))
+                    : isIndex ? Optional.of(ofIndex(name)) : codec.elementOf(name, value);
             boolean isFirst = bytes[0] == 0;
             bytes[0] += element.map(Element::bytes).orElse((long) name.size());
             if (!isFirst && (elements.size() >= maxCount || bytes[0] > maxBytes || isPage && keys.shouldYield())) {
-                next[0] = name;
+                next[0] = between(last[0], name);
                 return false;
             }
+            last[0] = name;
             element.ifPresent(elements::add);
             keys.hold(MeteredRows.ROW_OVERHEAD + name.size() + value.size());
             return true;
         };
-        if (hash == null) {
+        if (isIndex) {
+            new SortedSetValue(rows).visitIndex(cursor, visitor);
+        } else if (hash == null) {
             rows.visit(cursor.isEmpty() ? firstName(rows, type) : cursor, null, false, visitor);
         } else {
             hash.visit(cursor, visitor);
@@ -155,6 +169,20 @@ public final class ElementCodec {
                     .ifPresent(elements::add);
         }
         return new Page(elements, next[0]);
+    }
+
+    private static Element ofIndex(ByteString name) {
+        var entry = SortedSetValue.Entry.ofIndex(name);
+        return Element.of(entry.member(), Scores.format(entry.score()));
+    }
+
+    /** A short prefix of {@code next} that is still after {@code last}. A name may have megabytes, and a cursor should not. */
+    private static ByteString between(ByteString last, ByteString next) {
+        int common = 0;
+        while (common < last.size() && last.byteAt(common) == next.byteAt(common)) {
+            common++;
+        }
+        return next.substring(0, Math.min(next.size(), Math.max(SHORT_CURSOR_BYTES, common + 1)));
     }
 
     /** Skips indexes, and the tombstones in front of a queue. */

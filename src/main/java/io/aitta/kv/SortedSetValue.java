@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
@@ -34,7 +35,7 @@ public final class SortedSetValue {
         public static final Comparator<Entry> ORDER = Comparator.<Entry>comparingDouble(entry -> entry.score + 0.0)
                 .thenComparing(Entry::member, Elements.ORDER);
 
-        private static Entry ofIndex(ByteString name) {
+        static Entry ofIndex(ByteString name) {
             return new Entry(name.substring(1 + Scores.BYTES), Scores.decode(name, 1));
         }
 
@@ -138,6 +139,11 @@ public final class SortedSetValue {
     /** @param visitor returns whether to continue */
     public void visit(Window window, Predicate<Entry> visitor) {
         ranks.seek(window).visit(index::visit, (name, empty) -> visitor.test(Entry.ofIndex(name)));
+    }
+
+    /** Visits the rows of the index from a name on, which may be any bytes. See {@link Entry#ofIndex}. */
+    void visitIndex(ByteString from, BiPredicate<ByteString, ByteString> visitor) {
+        index.visit(Elements.ORDER.compare(from, INDEX) < 0 ? INDEX : from, RankTree.NODE, false, visitor);
     }
 
     /** The number of members between the bounds of a window, whatever its offset and limit. */

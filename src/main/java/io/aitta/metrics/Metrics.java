@@ -51,6 +51,14 @@ public final class Metrics implements AutoCloseable {
         new UptimeMetrics().bindTo(registry);
         new FileDescriptorMetrics().bindTo(registry);
         collections.bindTo(registry);
+        if (ProcessResources.resident().isPresent()) {
+            Gauge.builder("process.resident.memory.bytes", ProcessResources::residentBytes)
+                    .description("Resident set size of the process: the heap, RocksDB and the JVM itself")
+                    .register(registry);
+        }
+        Gauge.builder("process.memory.limit.bytes", ProcessResources::memoryLimitBytes)
+                .description("The memory limit of the container, or else the machine's memory")
+                .register(registry);
         requests = new RequestMetrics(registry, settings.tables());
         journal = new JournalMetrics(registry);
         replicas = new ReplicaMetrics(registry);

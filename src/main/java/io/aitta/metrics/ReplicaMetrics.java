@@ -20,6 +20,7 @@ public final class ReplicaMetrics {
     private final Counter snapshotsInstalled;
     private final Counter failures;
     private final Counter expiredKeys;
+    private volatile long maxLag;
 
     ReplicaMetrics(MeterRegistry registry) {
         operations = DistributionSummary.builder("aitta.batch.operations")
@@ -88,6 +89,16 @@ public final class ReplicaMetrics {
     /** The total of {@link #expired}. */
     public long expiredKeys() {
         return (long) expiredKeys.count();
+    }
+
+    /** Records the lag of the last replica whose primary is on this node, in log entries. */
+    public void measuredMaxLag(long entries) {
+        maxLag = entries;
+    }
+
+    /** The last value of {@link #measuredMaxLag}. */
+    public long maxLag() {
+        return maxLag;
     }
 
     /** Counts an election that a replica of this node has won. */

@@ -2,6 +2,7 @@ package io.aitta.metrics;
 
 import io.aitta.metrics.RequestMetrics.Totals;
 import io.aitta.proto.record.v1.TableTraffic;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -19,6 +20,21 @@ public final class TrafficWindow {
     /** @param totals cumulative totals by table */
     void sample(long nowNanos, Map<String, Totals> totals) {
         window.sample(nowNanos, totals);
+    }
+
+    /** The traffic of all tables together. */
+    public TableTraffic total() {
+        var total = TableTraffic.newBuilder()
+                .addAllReads(Collections.nCopies(Latency.CLASSES, 0L))
+                .addAllWrites(Collections.nCopies(Latency.CLASSES, 0L));
+        for (TableTraffic table : traffic().values()) {
+            total.setWindowNanos(table.getWindowNanos()).setFailures(total.getFailures() + table.getFailures());
+            for (int i = 0; i < Latency.CLASSES; i++) {
+                total.setReads(i, total.getReads(i) + table.getReads(i))
+                        .setWrites(i, total.getWrites(i) + table.getWrites(i));
+            }
+        }
+        return total.build();
     }
 
     /** The traffic by table; empty before the second sample. */

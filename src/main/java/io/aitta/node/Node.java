@@ -226,7 +226,7 @@ final class Node implements AutoCloseable {
         var routing = startRouting(cluster.peers(), cluster.addresses());
         var context = startTransport(sections, storage, cluster.peers(), routing);
         var disk = monitorDisk(sections.health(), reserveBytes, storage, context);
-        var services = startReplicas(sections, storage, context, disk, routing);
+        var services = startReplicas(sections, storage, context, disk, routing, security);
         var servers = openPorts(security, routing, services);
         ports = new Ports(
                 servers.grpc().address().getPort(),
@@ -238,7 +238,7 @@ final class Node implements AutoCloseable {
         joinCluster(cluster);
         startOrchestrator(sections.orchestrator(), cluster.file(), routing.router(), services.host());
         handleFaults(sections.health());
-        registerMeters(sections.metrics(), storage, routing.messages(), services, servers.redis());
+        registerMeters(sections.metrics(), storage, routing.messages(), services, servers.redis(), security);
         onShutdown(servers);
         startCorruptionRecovery();
         logAddresses();
@@ -345,7 +345,12 @@ final class Node implements AutoCloseable {
 
     /** Starts the replicas, and the actors and background tasks that work on them. */
     private ReplicaServices startReplicas(
-            Sections sections, NodeStorage storage, ReplicaContext context, DiskMonitor disk, RoutingParts routing) {
+            Sections sections,
+            NodeStorage storage,
+            ReplicaContext context,
+            DiskMonitor disk,
+            RoutingParts routing,
+            Security security) {
         var store = storage.store();
         var snapshotLimits = sections.snapshotLimits();
 
@@ -363,7 +368,8 @@ final class Node implements AutoCloseable {
                         disk::disks,
                         disk::bytesAboveReserve,
                         metrics,
-                        gauges)),
+                        gauges,
+                        security::certificates)),
                 NodeAgent.NAME);
         agents = new NodeAgentClient(self, routing.calls());
         replicas.stalls().start(self, system, storage.journal()::busyNanos, StallDetector.LIMIT);
@@ -577,13 +583,15 @@ final class Node implements AutoCloseable {
             NodeStorage storage,
             TopologyMessageCache messages,
             ReplicaServices services,
-            Optional<RedisServer> redis) {
+            Optional<RedisServer> redis,
+            Security security) {
         var binlogs = storage.journal().binlogs();
         var sources = new SampledMeters.Sources(
-                self, replicas, agents, storage.store(), binlogs::databaseBytes, services.gauges());
+                self, replicas, agents, storage.store(), binlogs::databaseBytes, services.gauges(), metrics.replicas());
         var meters = new NodeMeters(metrics.registry(), self, messages);
         meters.ofServers(services.admission(), replicas, storage.journal(), health::isReady);
         redis.ifPresent(meters::ofRedis);
+        meters.ofCertificates(security::certificates);
         meters.ofReplicas(replicas);
         meters.ofTopology(view);
         opened(view.subscribe(meters::countEndedMoves));

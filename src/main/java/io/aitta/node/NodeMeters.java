@@ -10,6 +10,7 @@ import io.aitta.health.Fault;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Table;
 import io.aitta.raft.Status;
@@ -90,6 +91,30 @@ final class NodeMeters {
                 "Size of the writes that wait for the journal",
                 journal,
                 Journal::queuedBytes);
+    }
+
+    /** {@link io.aitta.security.Security#certificates} is asked on each scrape, so the metrics follow reloads. */
+    void ofCertificates(Supplier<List<CertificateExpiry>> certificates) {
+        for (CertificateExpiry first : certificates.get()) {
+            Supplier<CertificateExpiry> current = () -> certificates.get().stream()
+                    .filter(certificate -> certificate.getUse().equals(first.getUse()))
+                    .findAny()
+                    .orElseThrow();
+            gauge(
+                    "aitta.certificate.expiry.timestamp.seconds",
+                    "When the certificate in use expires, since 1970",
+                    current,
+                    source -> source.get().getNotAfterMillis() / 1e3,
+                    "use",
+                    first.getUse());
+            gauge(
+                    "aitta.certificate.renewal.due",
+                    "1 if the certificate has less than 14 days and less than a quarter of its lifetime left, else 0",
+                    current,
+                    source -> source.get().getRenewalDue() ? 1 : 0,
+                    "use",
+                    first.getUse());
+        }
     }
 
     void ofRedis(RedisServer server) {

@@ -2,6 +2,7 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
@@ -45,7 +46,8 @@ final class SampledMeters {
             NodeAgentClient agents,
             Store store,
             Supplier<CompletionStage<Long>> journalBytes,
-            Supplier<LoadReport> holdings) {}
+            Supplier<LoadReport> holdings,
+            ReplicaMetrics replicaMetrics) {}
 
     private final MeterRegistry registry;
     private final Sources sources;
@@ -216,6 +218,7 @@ final class SampledMeters {
             });
         }
         put(lag, worst);
+        sources.replicaMetrics.measuredMaxLag(worst.values().stream().reduce(0L, Math::max));
     }
 
     private static Tags labels(PartitionId partition, Set<PartitionId> labelled) {

@@ -2,6 +2,7 @@ package io.aitta.security;
 
 import io.aitta.config.ConfigException;
 import io.aitta.config.Settings;
+import io.aitta.proto.v1.CertificateExpiry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,9 +26,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class Security implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Security.class);
-    /** Warnings start this long before a certificate expires. */
-    private static final Duration WARN_BEFORE = Duration.ofDays(14);
-
     private static final Duration WARN_INTERVAL = Duration.ofHours(6);
 
     private final PortSecurity protection;
@@ -79,6 +77,12 @@ public final class Security implements AutoCloseable {
         return nodeTls;
     }
 
+    /** When the certificates in use expire; empty without TLS. A reload changes the times, but not the uses. */
+    public List<CertificateExpiry> certificates() {
+        var now = Instant.now();
+        return certificates.stream().flatMap(tls -> tls.expiries(now).stream()).toList();
+    }
+
     /** Returns whether other machines may reach this node without protection. */
     public boolean isInsecure() {
         return insecure;
@@ -108,11 +112,12 @@ public final class Security implements AutoCloseable {
     }
 
     private void warn() {
-        for (Tls tls : certificates) {
-            if (Instant.now().plus(WARN_BEFORE).isAfter(tls.validUntil())) {
-                log.warn("The certificate {} expires at {}", tls.files().certificate(), tls.validUntil());
-            }
-        }
+        certificates().stream()
+                .filter(CertificateExpiry::getRenewalDue)
+                .forEach(due -> log.warn(
+                        "The certificate {} expires at {}",
+                        due.getFile(),
+                        Instant.ofEpochMilli(due.getNotAfterMillis())));
     }
 
     @Override

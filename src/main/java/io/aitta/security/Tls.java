@@ -1,15 +1,21 @@
 package io.aitta.security;
 
 import io.aitta.config.ConfigException;
+import io.aitta.proto.v1.CertificateExpiry;
 import java.io.IOException;
 import java.net.Socket;
+import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.Signature;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -31,10 +37,14 @@ public final class Tls {
 
     private static final String[] PROTOCOLS = {"TLSv1.3", "TLSv1.2"};
 
+    private static final Duration RENEW_BEFORE = Duration.ofDays(14);
+    private static final Comparator<X509Certificate> BY_EXPIRY = Comparator.comparing(X509Certificate::getNotAfter);
+
     private final TlsFiles files;
     private volatile Loaded loaded;
 
-    private record Loaded(SSLContext context, X509Certificate certificate) {}
+    /** @param certificate the one of the chain that expires first */
+    private record Loaded(SSLContext context, X509Certificate certificate, Optional<X509Certificate> authority) {}
 
     private Tls(TlsFiles files) {
         this.files = files;
@@ -58,13 +68,34 @@ public final class Tls {
      */
     public void reload() {
         List<X509Certificate> chain = Pem.certificates(files.certificate());
+        var authorities = files.authorities().map(Pem::certificates).orElse(List.of());
         try {
             var context = SSLContext.getInstance("TLS");
-            context.init(keyManagers(chain), trustManagers(), null);
-            loaded = new Loaded(context, chain.get(0));
+            context.init(keyManagers(chain), trustManagers(authorities), null);
+            loaded = new Loaded(context, Collections.min(chain, BY_EXPIRY), issuerOf(chain, authorities));
         } catch (GeneralSecurityException | IOException wrong) {
             throw new ConfigException(
                     files.certificate() + " and " + files.key() + " do not match: " + wrong.getMessage(), wrong);
+        }
+    }
+
+    /**
+     * The authority whose expiry matters. While one is replaced, the file also has the old one, which may expire without
+     * harm once no certificate depends on it.
+     */
+    private static Optional<X509Certificate> issuerOf(List<X509Certificate> chain, List<X509Certificate> authorities) {
+        return authorities.stream()
+                .filter(authority -> chain.stream().anyMatch(certificate -> hasSigned(authority, certificate)))
+                .max(BY_EXPIRY)
+                .or(() -> authorities.stream().min(BY_EXPIRY));
+    }
+
+    private static boolean hasSigned(X509Certificate authority, X509Certificate certificate) {
+        try {
+            certificate.verify(authority.getPublicKey());
+            return true;
+        } catch (GeneralSecurityException signedByAnother) {
+            return false;
         }
     }
 
@@ -98,13 +129,14 @@ public final class Tls {
     }
 
     /** Returns null if there are no authorities, because the other side then presents no certificate. */
-    private TrustManager[] trustManagers() throws GeneralSecurityException, IOException {
-        if (files.authorities().isEmpty()) {
+    private static TrustManager[] trustManagers(List<X509Certificate> authorities)
+            throws GeneralSecurityException, IOException {
+        if (authorities.isEmpty()) {
             return null;
         }
         var trusted = KeyStore.getInstance("PKCS12");
         trusted.load(null, null);
-        for (X509Certificate authority : Pem.certificates(files.authorities().get())) {
+        for (X509Certificate authority : authorities) {
             trusted.setCertificateEntry("authority-" + trusted.size(), authority);
         }
         var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
@@ -112,7 +144,31 @@ public final class Tls {
         return factory.getTrustManagers();
     }
 
-    /** Returns when the node's own certificate expires. */
+    /** When the loaded certificates expire: the node's own, and that of its authority if there is one. */
+    List<CertificateExpiry> expiries(Instant now) {
+        var current = loaded;
+        return current.authority()
+                .map(authority -> List.of(
+                        expiry("node-tls", files.certificate(), current.certificate(), now),
+                        expiry("node-ca", files.authorities().orElseThrow(), authority, now)))
+                .orElseGet(() -> List.of(expiry("tls", files.certificate(), current.certificate(), now)));
+    }
+
+    private static CertificateExpiry expiry(String use, Path file, X509Certificate certificate, Instant now) {
+        long notBefore = certificate.getNotBefore().getTime();
+        long notAfter = certificate.getNotAfter().getTime();
+        // Tools such as cert-manager renew short-lived certificates when a third of their lifetime is left.
+        long notice = Math.min(RENEW_BEFORE.toMillis(), (notAfter - notBefore) / 4);
+        return CertificateExpiry.newBuilder()
+                .setUse(use)
+                .setFile(file.toString())
+                .setNotBeforeMillis(notBefore)
+                .setNotAfterMillis(notAfter)
+                .setRenewalDue(notAfter - now.toEpochMilli() < notice)
+                .build();
+    }
+
+    /** Returns when the node's own certificate expires, or an intermediate one if that is earlier. */
     public Instant validUntil() {
         return loaded.certificate().getNotAfter().toInstant();
     }

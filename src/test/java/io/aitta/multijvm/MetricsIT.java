@@ -114,6 +114,8 @@ class MetricsIT {
         missing.removeAll(there);
         // Exists only with a concurrent garbage collector, and only after its first concurrent phase.
         missing.remove("jvm_gc_concurrent_phase_time_seconds");
+        // These exist only with TLS: see SecuredIT.
+        missing.removeIf(name -> name.startsWith("aitta_certificate_"));
         return missing;
     }
 
@@ -157,6 +159,9 @@ class MetricsIT {
             assertThat(node.getResponded()).isTrue();
             assertThat(node.getDiskFreeBytes()).isPositive();
             assertThat(node.getJournalBytes()).isPositive();
+            var process = node.getProcess();
+            assertThat(process.getResidentBytes()).isBetween(50L << 20, process.getMemoryLimitBytes());
+            assertThat(process.getCpuCores()).isPositive();
         });
         var own = info.getTablesList().stream()
                 .filter(one -> one.getTable().equals(table))

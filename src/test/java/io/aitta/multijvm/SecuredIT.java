@@ -19,6 +19,7 @@ import java.io.InputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -131,6 +132,15 @@ class SecuredIT {
                 .isEqualTo(200);
         assertThat(status(http, HttpRequest.newBuilder(URI.create(at + "/aitta/v1/topology"))))
                 .isEqualTo(200);
+        assertThat(http.send(
+                                HttpRequest.newBuilder(URI.create(at + "/metrics"))
+                                        .build(),
+                                HttpResponse.BodyHandlers.ofString())
+                        .body())
+                .contains(
+                        "aitta_certificate_expiry_timestamp_seconds{use=\"tls\"}",
+                        "aitta_certificate_expiry_timestamp_seconds{use=\"node-tls\"}",
+                        "aitta_certificate_renewal_due{use=\"node-ca\"} 0");
         var drain = HttpRequest.newBuilder(URI.create(at + "/aitta/v1/nodes/none/drain"))
                 .POST(HttpRequest.BodyPublishers.noBody());
         assertThat(status(http, drain)).isEqualTo(401);

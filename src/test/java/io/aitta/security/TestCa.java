@@ -41,8 +41,21 @@ public final class TestCa {
     /** @param nodes such as {@code n1=127.0.0.1,localhost} */
     public TestCa(Path dir, String... nodes) {
         this(dir, newKeys());
-        issue(authority(), NAME, keys, Instant.now(), Extension.basicConstraints, new BasicConstraints(true));
-        Stream.of(nodes).forEach(node -> addNode(node, Instant.now()));
+        Instant from = Instant.now().minus(Duration.ofDays(1));
+        Instant until = from.plus(Duration.ofDays(2));
+        issueAuthority(from, until);
+        Stream.of(nodes).forEach(node -> node(node, from, until));
+    }
+
+    /** An authority with this lifetime, and no nodes. */
+    public static TestCa valid(Path dir, Instant from, Instant until) {
+        var ca = new TestCa(dir, newKeys());
+        ca.issueAuthority(from, until);
+        return ca;
+    }
+
+    private void issueAuthority(Instant from, Instant until) {
+        issue(authority(), NAME, keys, from, until, Extension.basicConstraints, new BasicConstraints(true));
     }
 
     private TestCa(Path dir, KeyPair keys) {
@@ -65,35 +78,44 @@ public final class TestCa {
 
     /** Adds a node whose certificate has expired. */
     TestCa expired(String node) {
-        addNode(node, Instant.now().minus(Duration.ofDays(10)));
-        return this;
+        return node(
+                node, Instant.now().minus(Duration.ofDays(11)), Instant.now().minus(Duration.ofDays(9)));
     }
 
-    private void addNode(String node, Instant validAt) {
+    /** Adds a node whose certificate has this lifetime. */
+    public TestCa node(String node, Instant from, Instant until) {
         String name = node.substring(0, node.indexOf('='));
         var hosts = Stream.of(node.substring(name.length() + 1).split(","))
                 .map(host ->
                         new GeneralName(IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host))
                 .toArray(GeneralName[]::new);
         var own = newKeys();
-        issue(certificate(name), "CN=" + name, own, validAt, Extension.subjectAlternativeName, new GeneralNames(hosts));
+        issue(
+                certificate(name),
+                "CN=" + name,
+                own,
+                from,
+                until,
+                Extension.subjectAlternativeName,
+                new GeneralNames(hosts));
         writePem(key(name), "PRIVATE KEY", own.getPrivate().getEncoded());
+        return this;
     }
 
-    /** The certificate is valid from a day before {@code validAt} until a day after. */
     private void issue(
             Path file,
             String subject,
             KeyPair of,
-            Instant validAt,
+            Instant from,
+            Instant until,
             ASN1ObjectIdentifier extension,
             ASN1Encodable value) {
         try {
             var certificate = new JcaX509v3CertificateBuilder(
                             new X500Name(NAME),
                             new BigInteger(64, new SecureRandom()),
-                            Date.from(validAt.minus(Duration.ofDays(1))),
-                            Date.from(validAt.plus(Duration.ofDays(1))),
+                            Date.from(from),
+                            Date.from(until),
                             new X500Name(subject),
                             of.getPublic())
                     .addExtension(extension, false, value)

@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_CERTIFICATE;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_CLOCK;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_DISK;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_EPOCH;
@@ -23,6 +24,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
@@ -40,7 +42,9 @@ import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.balancer.UnmovableReplicas;
 import io.aitta.topology.reconciler.SplitPolicy;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -122,6 +126,7 @@ final class CheckRules {
         var minority = MinorityView.of(cluster.topology(), cluster::isReached);
         minority.ifPresentOrElse(this::minority, this::settled);
         eachDisk(this::fullDisk);
+        cluster.vitals().forEach(vitals -> certificates(vitals, withAdvice));
         if (withAdvice) {
             eachDisk(this::lowDisk);
             if (minority.isEmpty()) {
@@ -261,6 +266,27 @@ final class CheckRules {
                 disk.getFreeBytes() / MIB,
                 disk.getTotalBytes() / MIB,
                 disk.getPath());
+    }
+
+    /** A node whose own certificate has expired cannot connect after a restart, so that is more than advice. */
+    private void certificates(NodeVitals vitals, boolean withAdvice) {
+        var reported = new HashSet<String>();
+        for (CertificateExpiry certificate : vitals.getCertificatesList()) {
+            boolean isAuthority = certificate.getUse().equals("node-ca");
+            boolean hasExpired = certificate.getNotAfterMillis() < cluster.nowMillis();
+            boolean isCritical = hasExpired && !isAuthority;
+            // One file often serves both clients and nodes.
+            if (certificate.getRenewalDue() && (isCritical || withAdvice) && reported.add(certificate.getFile())) {
+                about(
+                        isCritical ? CHECK_VERDICT_CRITICAL : CHECK_VERDICT_DEGRADED,
+                        CHECK_KIND_CERTIFICATE,
+                        vitals.getNode(),
+                        "has a " + (isAuthority ? "CA certificate" : "certificate")
+                                + (hasExpired ? " that expired at " : " that expires at ")
+                                + Instant.ofEpochMilli(certificate.getNotAfterMillis()) + ". Replace "
+                                + certificate.getFile() + "; the node reloads it without a restart");
+            }
+        }
     }
 
     private void epochs() {

@@ -3,8 +3,11 @@ package io.aitta.api.admin;
 import com.google.common.collect.Maps;
 import io.aitta.common.NodeId;
 import io.aitta.metrics.Latency;
+import io.aitta.metrics.LoadHistory;
 import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.record.v1.NodeSample;
 import io.aitta.proto.record.v1.TableTraffic;
+import io.aitta.proto.v1.LoadSample;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.Partition;
@@ -16,10 +19,13 @@ import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableStatus;
 import io.aitta.proto.v1.Traffic;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
@@ -115,11 +121,44 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
         return replicas.stream().mapToLong(ReplicaState::getLag).max().orElse(0);
     }
 
-    /** Adds up the traffic of several nodes. The rates of each node are computed for its own window. */
+    /**
+     * Combines the histories of several nodes, the oldest sample first. Nodes sample at different times, so each step
+     * takes from each node the sample that is nearest to it.
+     */
+    static List<LoadSample> history(Map<NodeId, List<NodeSample>> byNode) {
+        long step = LoadHistory.INTERVAL.toMillis();
+        var history = new ArrayList<LoadSample>();
+        for (long age = LoadHistory.MAX_SAMPLES * step; age > 0; age -= step) {
+            var combined = LoadSample.newBuilder().setAgeMillis(age);
+            var counted = new ArrayList<TableTraffic>();
+            byNode.forEach((node, samples) -> nearest(samples, combined.getAgeMillis(), step)
+                    .ifPresent(sample -> {
+                        counted.add(sample.getTraffic());
+                        combined.putNodes(node.value(), sample.getProcess())
+                                .setMaxLag(Math.max(combined.getMaxLag(), sample.getMaxLag()));
+                    }));
+            if (!counted.isEmpty()) {
+                history.add(combined.setTraffic(traffic(counted)).build());
+            }
+        }
+        return history;
+    }
+
+    private static Optional<NodeSample> nearest(List<NodeSample> samples, long ageMillis, long withinMillis) {
+        ToLongFunction<NodeSample> distance = sample -> Math.abs(sample.getAgeMillis() - ageMillis);
+        return samples.stream()
+                .filter(sample -> distance.applyAsLong(sample) < withinMillis)
+                .min(Comparator.comparingLong(distance));
+    }
+
     private static Traffic traffic(Collection<LoadReport> loads, Predicate<String> tables) {
-        List<TableTraffic> counted = loads.stream()
+        return traffic(loads.stream()
                 .flatMap(load -> Maps.filterKeys(load.getTrafficMap(), tables::test).values().stream())
-                .toList();
+                .toList());
+    }
+
+    /** Adds up the traffic of several nodes. The rates of each node are computed for its own window. */
+    private static Traffic traffic(List<TableTraffic> counted) {
         long[] reads = byBucket(counted, TableTraffic::getReadsList);
         long[] writes = byBucket(counted, TableTraffic::getWritesList);
         return Traffic.newBuilder()

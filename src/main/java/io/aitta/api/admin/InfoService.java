@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import com.google.common.collect.Maps;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TextSanitizer;
@@ -10,6 +11,7 @@ import io.aitta.metrics.SlowRequest;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
@@ -40,11 +42,18 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
 
     CompletionStage<GetInfoResponse> getInfo(GetInfoRequest request, Call call) {
         checkNames(request.getTable(), request.getNode());
+        if (request.getHistory() && !request.getTable().isEmpty()) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_OPTION, "history", "the history covers all tables together; leave out the table");
+        }
         Topology topology = view.current();
         var nodes = nodes(request.getNode());
         List<PartitionInfo> wanted =
                 request.getTable().isEmpty() ? topology.partitions() : topology.partitionsOf(request.getTable());
-        var query = NodeQuery.newBuilder().setLoad(true).build();
+        var query = NodeQuery.newBuilder()
+                .setLoad(true)
+                .setHistory(request.getHistory())
+                .build();
         // Ask every node, because only the primary knows the lag of its secondaries.
         return live.ofNodes(ids(nodes("")), query, wanted, call.deadlineNanos()).thenApply(reports -> {
             var loads = new HashMap<NodeId, LoadReport>();
@@ -64,6 +73,10 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                             request.getTable().isEmpty() || request.getTable().equals(table.getName()))
                     .forEach(table -> response.addTables(report.table(table)));
             nodes.forEach(node -> response.addNodes(report.node(node)));
+            if (request.getHistory()) {
+                var reported = Maps.filterKeys(reports.nodes(), loads::containsKey);
+                response.addAllHistory(InfoReport.history(Maps.transformValues(reported, NodeReport::getHistoryList)));
+            }
             return response.build();
         });
     }

@@ -3,6 +3,8 @@ package io.aitta.api.http;
 import io.aitta.api.Call;
 import io.aitta.api.scan.KeyBrowser;
 import io.aitta.config.SettingsReport;
+import io.aitta.proto.v1.BrowseElementsRequest;
+import io.aitta.proto.v1.BrowseElementsResponse;
 import io.aitta.proto.v1.BrowseKeysRequest;
 import io.aitta.proto.v1.BrowseKeysResponse;
 import io.aitta.proto.v1.GetConfigRequest;
@@ -21,6 +23,11 @@ public record HttpService(KeyBrowser keyBrowser, SettingsReport settings, LogLev
     @Override
     public CompletionStage<BrowseKeysResponse> browseKeys(BrowseKeysRequest request) {
         return keyBrowser.browseKeys(request, call);
+    }
+
+    @Override
+    public CompletionStage<BrowseElementsResponse> browseElements(BrowseElementsRequest request) {
+        return keyBrowser.browseElements(request, call);
     }
 
     @Override

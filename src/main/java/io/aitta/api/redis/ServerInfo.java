@@ -64,7 +64,7 @@ final class ServerInfo {
         section("Stats", stats());
         var replication = ReplicationView.of(request);
         section("Replication", replication.info(request));
-        section("CPU", ProcessUsage.cpu());
+        section("CPU", ProcessInfo.cpu());
         section("Commandstats", request.services.statistics().commands());
         section("Errorstats", request.services.statistics().errors());
         section("Cluster", Map.of("cluster_enabled", replication.isCluster() ? 1 : 0));
@@ -103,7 +103,7 @@ final class ServerInfo {
     }
 
     private Map<String, ?> memory() {
-        var memory = ProcessUsage.memory();
+        var memory = ProcessInfo.memory();
         memory.put("number_of_cached_scripts", request.services.scripts().cachedCount());
         memory.put("maxmemory", 0);
         memory.put("maxmemory_policy", "noeviction");

@@ -11,13 +11,13 @@ import io.aitta.api.keys.RequestValidator;
 import io.aitta.config.LimitSettings;
 import io.aitta.kv.Element;
 import io.aitta.kv.ValueTypes;
-import io.aitta.kv.redis.DumpCommands;
 import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.proto.v1.BrowseElementsRequest;
+import io.aitta.proto.v1.BrowseElementsResponse;
 import io.aitta.proto.v1.BrowseKeysRequest;
 import io.aitta.proto.v1.BrowseKeysResponse;
 import io.aitta.proto.v1.BrowsedKey;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.ScanEntry;
@@ -28,8 +28,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Lists the keys of a table for display, page by page, with truncated values. It reads from the nearest replicas, so
- * recent writes may be missing. Thread-safe.
+ * Lists the keys of a table, and the elements of a collection, for display: page by page, with truncated values. It
+ * reads from the nearest replicas, so recent writes may be missing. Thread-safe.
  */
 public final class KeyBrowser {
     private static final int MAX_KEYS = 100;
@@ -38,10 +38,11 @@ public final class KeyBrowser {
     private static final int KEY_BYTES = 32 << 10;
 
     private final ScanService scans;
-    private final RedisCalls redis;
+    private final ElementBrowser elements;
 
     public KeyBrowser(PartitionAccess partitions, ScriptRegistry scripts, Routing routing, LimitSettings limits) {
-        this.redis = new RedisCalls(partitions, routing, new RequestValidator(limits), Publisher.NONE, scripts);
+        this.elements = new ElementBrowser(
+                new RedisCalls(partitions, routing, new RequestValidator(limits), Publisher.NONE, scripts));
         this.scans = new ScanService(partitions, routing, limits);
     }
 
@@ -53,6 +54,11 @@ public final class KeyBrowser {
             // The request's field is named "after", not "cursor", so the error must name that.
             throw rejected.reason() == ErrorReason.BAD_CURSOR ? badAfter() : rejected;
         }
+    }
+
+    /** @throws ApiException if the request is invalid */
+    public CompletionStage<BrowseElementsResponse> browseElements(BrowseElementsRequest request, Call call) {
+        return elements.browse(request, call);
     }
 
     private static ApiException badAfter() {
@@ -95,16 +101,9 @@ public final class KeyBrowser {
         for (ScanEntry entry : page.getEntriesList()) {
             var key = keys.addKeysBuilder().mergeFrom(shown(entry));
             if (entry.getFields() > 0) {
-                var request = ExecuteRequest.newBuilder()
-                        .setTable(table)
-                        .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
-                        .addAllArguments(Element.of("DUMPPART", entry.getKey(), key.getType(), "", MAX_ELEMENTS)
-                                .items())
-                        .build();
-                read = read.thenCompose(previous -> redis.execute(request, call))
-                        .thenAccept(part -> DumpCommands.elementsOf(part.getReply()).stream()
-                                .limit(key.getFields())
-                                .forEach(element -> key.addElements(shown(element))));
+                read = read.thenCompose(previous -> elements.page(
+                                table, entry.getKey(), entry.getType(), ByteString.EMPTY, MAX_ELEMENTS, call))
+                        .thenAccept(first -> first.elements().forEach(element -> key.addElements(shown(element))));
             }
         }
         return read.thenApply(all -> keys.build());

@@ -24,7 +24,7 @@ import picocli.CommandLine.Option;
             "Load and latency are those of the last 10 s. A request counts for the node that the client "
                     + "sent it to. Failures do not include requests that were rejected because of bad input. KEYS "
                     + "READ/S and OPS/S are the work of a node's own replicas, whichever node got the request. A "
-                    + "lag is in log entries.",
+                    + "lag is in log entries. A CPU of 100 %% is one busy core, and MEMORY is the resident set size.",
             "--table prints only one table, --node only one node."
         },
         footerHeading = "With --follow, a line is printed for each change.",
@@ -72,6 +72,10 @@ final class InfoCommand extends AdminCliCommand {
                 .column("FAILED/S", responded(node -> rate(node.getTraffic().getFailuresPerSecond())))
                 .column("KEYS READ/S", responded(node -> rate(node.getKeysReadPerSecond())))
                 .column("OPS/S", responded(node -> rate(node.getOperationsPerSecond())))
+                .column(
+                        "CPU",
+                        responded(node -> Math.round(100 * node.getProcess().getCpuCores()) + " %"))
+                .column("MEMORY", responded(node -> memory(node.getProcess().getResidentBytes())))
                 .column("STORE", responded(node -> ByteSizes.approximate(node.getStoreBytes())))
                 .column("BINLOGS", responded(node -> ByteSizes.approximate(node.getJournalBytes())))
                 .column("DISK FREE", responded(InfoCommand::diskFree))
@@ -95,6 +99,10 @@ final class InfoCommand extends AdminCliCommand {
         return "epoch " + info.getEpoch() + ", " + responded + " of " + info.getNodesCount() + " nodes responded, "
                 + rate(all.getReadsPerSecond()) + " reads/s, " + rate(all.getWritesPerSecond()) + " writes/s, "
                 + rate(all.getFailuresPerSecond()) + " failed/s";
+    }
+
+    private static String memory(long residentBytes) {
+        return residentBytes == 0 ? "" : ByteSizes.approximate(residentBytes);
     }
 
     private static String diskFree(NodeStatus node) {

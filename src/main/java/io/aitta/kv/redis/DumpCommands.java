@@ -53,7 +53,8 @@ public final class DumpCommands {
         var page = type == VALUE_TYPE_STRING
                 ? new ElementCodec.Page(
                         List.of(Element.of(Strings.get(keys, key).orElseThrow())), ByteString.EMPTY)
-                : ElementCodec.read(keys, key, type, ByteString.EMPTY, maxBytes / Replies.ELEMENT_BYTES, maxBytes);
+                : ElementCodec.read(
+                        keys, key, type, ByteString.EMPTY, maxBytes / Replies.ELEMENT_BYTES, maxBytes, false);
         var payload = page.next().isEmpty() ? new Rdb(type, page.elements()).encode() : null;
         if (payload == null || payload.size() > maxBytes) {
             throw RedisException.limit("the value is too large for DUMP; use 'aitta export'");
@@ -107,12 +108,20 @@ public final class DumpCommands {
         return options;
     }
 
-    /** DUMPPART key type cursor [count]. The reply is the next cursor, empty at the end, and the elements. */
+    /**
+     * DUMPPART key type cursor [count [BYSCORE]]. The reply is the next cursor, empty at the end, and the elements. BYSCORE
+     * orders a sorted set for display. A copy must not use it, because it misses members whose scores fall meanwhile.
+     */
     private static Action dumpPart(Invocation call) {
         var type = collectionType(call, 2);
         long count = call.hasAfter(3) ? nonNegative(call, 4, "count") : Long.MAX_VALUE;
+        boolean byScore = call.hasAfter(4) && call.choice(5, "BYSCORE") == 0;
+        if (call.hasAfter(5)) {
+            throw RedisException.syntax();
+        }
         return keys -> {
-            var page = ElementCodec.read(keys, call.bytes(1), type, call.bytes(3), count, SizeLimits.FIELDS_READ);
+            var page =
+                    ElementCodec.read(keys, call.bytes(1), type, call.bytes(3), count, SizeLimits.FIELDS_READ, byScore);
             var reply = Replies.array().addElements(Replies.bulk(page.next()));
             page.elements().forEach(element -> reply.addElements(Replies.bulks(element.items())));
             return reply.build();

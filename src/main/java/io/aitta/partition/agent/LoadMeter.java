@@ -1,10 +1,11 @@
 package io.aitta.partition.agent;
 
+import io.aitta.metrics.ProcessResources;
 import io.aitta.metrics.SlidingWindow;
 
-/** The reads and writes per second of a node over the last ten seconds, from samples of totals. Not thread-safe. */
+/** The reads, writes and CPU time per second of a node over the last ten seconds. Not thread-safe. */
 final class LoadMeter {
-    private record Totals(long writes, long reads) {}
+    private record Totals(long writes, long reads, long cpuNanos) {}
 
     private final SlidingWindow<Totals> window = new SlidingWindow<>();
 
@@ -13,11 +14,21 @@ final class LoadMeter {
      * @param reads total number since the start
      */
     void sample(long nowNanos, long writes, long reads) {
-        window.sample(nowNanos, new Totals(writes, reads));
+        window.sample(nowNanos, new Totals(writes, reads, ProcessResources.cpuNanos()));
+    }
+
+    /** Whether there are enough samples for rates. */
+    boolean isKnown() {
+        return window.isKnown();
     }
 
     double writesPerSecond() {
         return window.perSecond(Totals::writes);
+    }
+
+    /** 1 is one busy core. */
+    double cpuCores() {
+        return window.perSecond(Totals::cpuNanos) / 1e9;
     }
 
     double readsPerSecond() {

@@ -4,7 +4,9 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.RoundExecutor;
 import io.aitta.config.CborMessage;
+import io.aitta.metrics.LoadHistory;
 import io.aitta.metrics.Metrics;
+import io.aitta.metrics.ProcessResources;
 import io.aitta.metrics.TrafficWindow;
 import io.aitta.partition.replica.Declined;
 import io.aitta.partition.replica.LocalReplicas;
@@ -13,8 +15,11 @@ import io.aitta.partition.replica.SnapshotLimits;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.record.v1.NodeSample;
 import io.aitta.proto.record.v1.ReplicaReport;
+import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.NodeVitals;
+import io.aitta.proto.v1.ProcessUsage;
 import io.aitta.proto.v1.Role;
 import io.aitta.raft.Status;
 import io.aitta.storage.journal.Binlogs;
@@ -104,6 +109,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      * @param disks {@link io.aitta.storage.rocksdb.DiskMonitor#disks}
      * @param bytesAboveReserve {@link io.aitta.storage.rocksdb.DiskMonitor#bytesAboveReserve}
      * @param holdings supplies the part of the load that is read from the node's state; may block briefly on the disk
+     * @param certificates {@link io.aitta.security.Security#certificates}
      */
     public record Parts(
             NodeId self,
@@ -115,7 +121,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             Supplier<List<Disk>> disks,
             LongSupplier bytesAboveReserve,
             Metrics metrics,
-            Supplier<LoadReport> holdings) {}
+            Supplier<LoadReport> holdings,
+            Supplier<List<CertificateExpiry>> certificates) {}
 
     private final Parts node;
     private final NodeId self;
@@ -124,6 +131,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     private final LoadMeter load = new LoadMeter();
     private final UsageMeter usage;
     private final TrafficWindow traffic = new TrafficWindow();
+    private final LoadHistory history = new LoadHistory();
 
     public static Behavior<Command> create(Parts node) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> new NodeAgent(context, timers, node)));
@@ -160,7 +168,20 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         load.sample(now, replicas.writesOrdered(), replicas.readsServed());
         usage.sample(now);
         traffic.sample(now, node.metrics().requests());
+        if (load.isKnown()) {
+            history.sample(now, () -> NodeSample.newBuilder()
+                    .setTraffic(traffic.total())
+                    .setMaxLag(node.metrics().replicas().maxLag())
+                    .setProcess(cpuAndMemory())
+                    .build());
+        }
         return this;
+    }
+
+    private ProcessUsage.Builder cpuAndMemory() {
+        return ProcessUsage.newBuilder()
+                .setCpuCores(load.cpuCores())
+                .setResidentBytes(ProcessResources.residentBytes());
     }
 
     // ---- reports ------------------------------------------------------------------------------------------------
@@ -237,6 +258,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         if (query.getUsage()) {
             report.setUsage(usage.usage());
         }
+        if (query.getHistory()) {
+            report.addAllHistory(history.samples(System.nanoTime()));
+        }
         if (query.hasSlowLog()) {
             var wanted = query.getSlowLog();
             node.metrics()
@@ -258,6 +282,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         var vitals = NodeVitals.newBuilder()
                 .setNode(self.value())
                 .setResponded(true)
+                .addAllCertificates(node.certificates().get())
                 .setEpoch(node.topology().get().epoch().value());
         node.disks().get().forEach(disk -> vitals.addDisksBuilder()
                 .setPath(disk.path())
@@ -281,8 +306,15 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     private CompletionStage<LoadReport> load() {
         var report = node.holdings().get().toBuilder().putAllTraffic(traffic.traffic());
         replicas.primaryTransfers().forEach(nanos -> report.addPrimaryTransferMillis(nanos / 1e6));
+        var runtime = Runtime.getRuntime();
         var status = report.getStatusBuilder()
                 .setResponded(true)
+                .setProcess(cpuAndMemory()
+                        .setAvailableCores(runtime.availableProcessors())
+                        .setMemoryLimitBytes(ProcessResources.memoryLimitBytes())
+                        .setHeapUsedBytes(runtime.totalMemory() - runtime.freeMemory())
+                        .setHeapMaxBytes(runtime.maxMemory()))
+                .addAllCertificates(node.certificates().get())
                 .setKeysReadPerSecond(load.readsPerSecond())
                 .setOperationsPerSecond(load.writesPerSecond())
                 .setUptimeMillis(ManagementFactory.getRuntimeMXBean().getUptime());

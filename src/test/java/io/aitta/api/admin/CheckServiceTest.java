@@ -35,6 +35,7 @@ import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.SplitSettings;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -347,6 +348,41 @@ class CheckServiceTest {
                 CheckVerdict.CHECK_VERDICT_CRITICAL,
                 CheckKind.CHECK_KIND_CLOCK,
                 "node n001 has a clock that is 70000 ms ahead of the others'");
+    }
+
+    @Test
+    void aCertificateThatExpiresSoonIsAdviceAndAnExpiredOneBlocksRestarts() {
+        certificates("2999-01-01T00:00:00Z", false, "tls", "node-tls");
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList()).isEmpty();
+
+        certificates("2999-01-01T00:00:00Z", true, "tls", "node-tls");
+        finds(
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_CERTIFICATE,
+                "node n002 has a certificate that expires at 2999-01-01T00:00:00Z. Replace /etc/a.crt; the node reloads it"
+                        + " without a restart");
+        assertThat(beforeRestart()).isEmpty();
+
+        certificates("2020-01-01T00:00:00Z", true, "node-tls");
+        assertThat(onlyFinding().getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_CRITICAL);
+        assertThat(beforeRestart()).singleElement().asString().contains("a certificate that expired at 2020-01-01");
+
+        certificates("2020-01-01T00:00:00Z", true, "node-ca");
+        assertThat(onlyFinding().getMessage()).startsWith("node n002 has a CA certificate that expired at");
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    private void certificates(String notAfter, boolean isDue, String... uses) {
+        nodes.report(new NodeId("n002"), report -> {
+            var vitals = report.getVitalsBuilder().clearCertificates();
+            for (String use : uses) {
+                vitals.addCertificatesBuilder()
+                        .setUse(use)
+                        .setFile("/etc/a.crt")
+                        .setNotAfterMillis(Instant.parse(notAfter).toEpochMilli())
+                        .setRenewalDue(isDue);
+            }
+        });
     }
 
     @Test

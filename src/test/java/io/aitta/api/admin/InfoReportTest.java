@@ -1,11 +1,14 @@
 package io.aitta.api.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.aitta.common.NodeId;
 import io.aitta.metrics.Latency;
 import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.record.v1.NodeSample;
 import io.aitta.proto.record.v1.TableTraffic;
+import io.aitta.proto.v1.LoadSample;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.NodeStatus;
@@ -126,5 +129,32 @@ class InfoReportTest {
                 .build();
         assertThat(new InfoReport("", partitions, Map.of()).node(node).getResponded())
                 .isFalse();
+    }
+
+    @Test
+    void theHistoryAddsUpTheNodesThoughTheySampleAtDifferentTimes() {
+        var history = InfoReport.history(Map.of(
+                N1, List.of(sample(16_000, 100, 1), sample(10_500, 200, 2), sample(4_500, 300, 3)),
+                N2, List.of(sample(4_000, 1_000, 9))));
+
+        assertThat(history)
+                .extracting(
+                        LoadSample::getAgeMillis,
+                        sample -> sample.getTraffic().getWritesPerSecond(),
+                        LoadSample::getMaxLag,
+                        LoadSample::getNodesCount)
+                .containsExactly(
+                        tuple(20_000L, 10.0, 1L, 1),
+                        tuple(15_000L, 10.0, 1L, 1),
+                        tuple(10_000L, 20.0, 2L, 1),
+                        tuple(5_000L, 130.0, 9L, 2));
+    }
+
+    private static NodeSample sample(long ageMillis, long writes, long lag) {
+        return NodeSample.newBuilder()
+                .setAgeMillis(ageMillis)
+                .setTraffic(statistics(10, 0, writes, 0).getTrafficOrThrow("users"))
+                .setMaxLag(lag)
+                .build();
     }
 }

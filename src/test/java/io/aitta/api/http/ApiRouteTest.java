@@ -43,6 +43,7 @@ class ApiRouteTest {
                         "Set WRITE_DATA",
                         "Delete WRITE_DATA",
                         "BrowseKeys READ_DATA",
+                        "BrowseElements READ_DATA",
                         "GetConfig READ",
                         "ListLoggers READ",
                         "GetLogger READ",

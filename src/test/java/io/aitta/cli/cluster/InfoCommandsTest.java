@@ -12,6 +12,7 @@ import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.NodeStatus;
+import io.aitta.proto.v1.ProcessUsage;
 import io.aitta.proto.v1.SlowRequest;
 import io.aitta.proto.v1.TableStatus;
 import io.aitta.proto.v1.Traffic;
@@ -60,6 +61,9 @@ class InfoCommandsTest extends SingleNodeFixture {
                                 .setJournalBytes(512)
                                 .setDiskBytes(8L << 30)
                                 .setDiskFreeBytes(4L << 30)
+                                .setProcess(ProcessUsage.newBuilder()
+                                        .setCpuCores(1.254)
+                                        .setResidentBytes(3L << 29))
                                 .setUptimeMillis(61_000))
                         .addNodes(NodeStatus.newBuilder()
                                 .setNode("n2")
@@ -79,9 +83,9 @@ class InfoCommandsTest extends SingleNodeFixture {
                         TABLE  READS/S  P50 P99 MS  WRITES/S  P50 P99 MS  FAILED/S  SIZE     PARTITIONS  MAX LAG  TROUBLE
                         users     1234  0.4 3.2     2.3       -                  0  3.0 MiB          16        7  2 with too few voters, 1 replicas down
 
-                        NODE  STATE  READS/S  WRITES/S  FAILED/S  KEYS READ/S  OPS/S  STORE    BINLOGS  DISK FREE           PRIMARIES  REPLICAS  MAX LAG  UP FOR
-                        n1    up     1234     2.3       0         0            0      2.0 MiB  512 B    4.0 GiB of 8.0 GiB          6        16  0        1m1s
-                        n2    down   -        -         -         -            -      -        -        -                           0        16  -        -
+                        NODE  STATE  READS/S  WRITES/S  FAILED/S  KEYS READ/S  OPS/S  CPU    MEMORY   STORE    BINLOGS  DISK FREE           PRIMARIES  REPLICAS  MAX LAG  UP FOR
+                        n1    up     1234     2.3       0         0            0      125 %  1.5 GiB  2.0 MiB  512 B    4.0 GiB of 8.0 GiB          6        16  0        1m1s
+                        n2    down   -        -         -         -            -      -      -        -        -        -                           0        16  -        -
                         """);
     }
 

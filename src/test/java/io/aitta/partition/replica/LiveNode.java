@@ -157,7 +157,8 @@ public final class LiveNode implements AutoCloseable {
                         metrics,
                         () -> LoadReport.newBuilder()
                                 .setStatus(NodeStatus.newBuilder().setRequestsInFlight(5))
-                                .build())),
+                                .build(),
+                        List::of)),
                 NodeAgent.NAME,
                 onReplicas);
         agents = new NodeAgentClient(id, calls);

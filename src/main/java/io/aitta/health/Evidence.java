@@ -147,8 +147,10 @@ final class Evidence {
     /**
      * Attributes broken links to as few nodes as possible, so that the rest are fully connected. Nodes that no peer
      * hears from are ignored: they may be dead, in which case their links say nothing about the network.
+     *
+     * @param justLost nodes whose heartbeats stopped so recently that Pekko would still report them as up if they had died
      */
-    Map<NodeId, Fault> isolated() {
+    Map<NodeId, Fault> isolated(Set<NodeId> justLost) {
         var reports = new HashMap<NodeId, Set<NodeId>>();
         var running = new HashSet<NodeId>();
         peers.forEach((node, peer) -> {
@@ -160,6 +162,7 @@ final class Evidence {
         reports.put(self, reachable);
         members.values().stream()
                 .filter(member -> member.joined() && member.state() == NodeState.UP)
+                .filter(member -> !justLost.contains(member.node()))
                 .forEach(member -> running.add(member.node()));
         // Nodes that are starting or stopping are not expected to have links.
         running.removeIf(node -> member(node)

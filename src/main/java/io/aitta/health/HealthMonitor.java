@@ -39,6 +39,13 @@ public final class HealthMonitor implements ClusterHealth {
      */
     private static final long SETTLE_NANOS = Duration.ofMillis(1_500).toNanos();
 
+    /**
+     * A killed process closes its connections at once, but Pekko's failure detector takes about 3 s to notice. So for this
+     * long after a node's last heartbeat, Pekko's view is no evidence that it is running. With {@link #SETTLE_NANOS}, that
+     * leaves the detector 5 s.
+     */
+    private static final long DETECTION_NANOS = Duration.ofMillis(3_500).toNanos();
+
     /** The interval at which Pekko's connections are reopened to a node that responds only on its replication port. */
     private static final long RECONNECT_NANOS = Duration.ofSeconds(5).toNanos();
 
@@ -69,6 +76,7 @@ public final class HealthMonitor implements ClusterHealth {
 
     // Guarded by this.
     private final Map<NodeId, Peer> peers = new HashMap<>();
+    private final Map<NodeId, Long> heardAt = new HashMap<>();
     private final Map<NodeId, Long> suspectedSince = new HashMap<>();
     private final Map<NodeId, Long> reconnectAt = new HashMap<>();
     private Optional<Fault> reported = Optional.empty();
@@ -189,6 +197,7 @@ public final class HealthMonitor implements ClusterHealth {
 
     public synchronized void heard(NodeId node, long itsProcess, Heartbeat heartbeat) {
         var peer = new Peer(itsProcess, heartbeat);
+        heardAt.put(node, nanos.getAsLong());
         if (!peer.equals(peers.put(node, peer))) {
             evaluate(view.members());
         }
@@ -228,7 +237,7 @@ public final class HealthMonitor implements ClusterHealth {
         long now = nanos.getAsLong();
         var before = view;
         var evidence = new Evidence(self, process, members, peers);
-        var suspected = new HashMap<>(evidence.isolated());
+        var suspected = new HashMap<>(evidence.isolated(justLost(now)));
         evidence.removal().ifPresent(removal -> suspected.put(self, removal));
         var networkFaults = lasting(suspected, now);
         var verdicts = new HashMap<NodeId, Verdict>();
@@ -248,6 +257,13 @@ public final class HealthMonitor implements ClusterHealth {
         if (!changed.isEmpty() || !members.equals(before.members())) {
             listeners.forEach(HealthMonitor::call);
         }
+    }
+
+    private Set<NodeId> justLost(long now) {
+        heardAt.values().removeIf(at -> now - at >= DETECTION_NANOS);
+        var lost = new HashSet<>(heardAt.keySet());
+        lost.removeAll(peers.keySet());
+        return lost;
     }
 
     private Map<NodeId, Fault> lasting(Map<NodeId, Fault> suspected, long now) {

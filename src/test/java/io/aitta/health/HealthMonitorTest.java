@@ -14,6 +14,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Three monitors exchange heartbeats over links that the tests break. Node 1 is the oldest. */
 class HealthMonitorTest {
@@ -73,6 +75,23 @@ class HealthMonitorTest {
                 node -> assertThat(nodes).allMatch(other -> node.faultOf(other).isEmpty()));
     }
 
+    /** Their connections close at once, and Pekko's failure detector notices seconds later. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void killedNodesAreNeverTakenForRunningOnesThatAreCutOff(int killed) {
+        pass(1);
+        var dead = nodes.subList(3 - killed, 3);
+        dead.forEach(node -> cut(node, replicationCut));
+        for (int second = 0; second < 10; second++) {
+            if (second == 4) {
+                dead.forEach(node -> cut(node, clusterCut));
+            }
+            pass(1);
+            assertThat(nodes).allSatisfy(node -> assertThat(n1.faultOf(node)).isEmpty());
+            assertThat(n1.health.of(n3.id)).isEqualTo(NodeState.UNREACHABLE);
+        }
+    }
+
     @Test
     void aBlockedReplicationPortIsNamedOnBothSidesOnceItHasLasted() {
         pass(1);
@@ -80,7 +99,7 @@ class HealthMonitorTest {
         pass(1);
         assertThat(n2.health.isConnected(n1.id)).isFalse();
         assertThat(n1.faultOf(n1)).isEmpty();
-        pass(1);
+        pass(5);
         for (var node : nodes) {
             assertThat(node.health.faultOf(n1.id).orElseThrow().message())
                     .contains("node n1 is cut off from [n2, n3]", "replication port");

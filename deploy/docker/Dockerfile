@@ -35,9 +35,9 @@ VOLUME ["/var/lib/aitta"]
 # gRPC, other nodes, HTTP, Redis, replicas on other nodes.
 EXPOSE 7400 7401 7402 7403 7404
 STOPSIGNAL SIGTERM
-# If you start the node with --host, set AITTA_HOST to the same value. If it has certificates, set AITTA_CA to the file
-# of their authority.
+# The check connects to AITTA_HOST, by default 127.0.0.1. With TLS, that must be in the node's certificate, and AITTA_CA
+# is the file of its authority.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s --retries=3 CMD ["/opt/aitta/bin/healthcheck"]
 ENTRYPOINT ["/opt/aitta/bin/aitta"]
-# By default the node listens on loopback only. To change this, add --node-id, --host and --seeds.
+# By default the node listens on loopback only. For published ports, add --bind 0.0.0.0, and TLS or --insecure.
 CMD ["serve", "--data-dir", "/var/lib/aitta"]

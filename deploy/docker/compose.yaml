@@ -1,8 +1,9 @@
 # Three nodes on one machine, to try Aitta out: docker compose -f deploy/docker/compose.yaml up --build --wait
-# Then: docker compose -f deploy/docker/compose.yaml exec n1 aitta set greeting hello
+# Then, on this machine: redis-cli -p 7403, aitta get greeting, or http://127.0.0.1:7402. The nodes have the ports of
+# 'aitta quickstart': n1 from 7400 on, n2 from 7410, n3 from 7420.
+# In the network "aitta", use n1, n2 and n3 with the ports 7400 (gRPC), 7402 (HTTP) and 7403 (Redis).
 # Prometheus is at http://127.0.0.1:9090, Grafana at http://127.0.0.1:3000 with the dashboard "Aitta".
-# Run clients in the network "aitta", where the names of the nodes are known. The HTTP ports are open to this machine,
-# and everyone on it may do everything there, because the nodes run with --insecure.
+# The nodes run with --insecure: everyone who reaches a port may do everything. So publish them on 127.0.0.1 only.
 # Do not use this for data that matters: all copies are on one machine and one disk.
 name: aitta
 
@@ -26,28 +27,38 @@ x-node: &node
     timeout: 3s
     start_period: 60s
 
+# The published Redis port leads to 7405, where Sentinel and CLUSTER give the external addresses instead of n1, n2, n3.
 services:
   n1:
     <<: *node
     hostname: n1
-    environment: {AITTA_HOST: n1, AITTA_ENDPOINTS: "n1:7400,n2:7400,n3:7400"}
-    command: [serve, --data-dir, /var/lib/aitta, --node-id, n1, --host, n1, --seeds, "n1:7401,n2:7401,n3:7401", --insecure]
+    environment: {AITTA_ENDPOINTS: "n1:7400,n2:7400,n3:7400"}
+    command: >-
+      serve --data-dir /var/lib/aitta --node-id n1 --host n1 --bind 0.0.0.0 --seeds n1:7401,n2:7401,n3:7401 --insecure
+      --external-host 127.0.0.1 --external-grpc-port 7400 --external-http-port 7402 --external-redis-port 7403
+      -D aitta.redis.external-listener=7405
     volumes: ["n1:/var/lib/aitta"]
-    ports: ["127.0.0.1:7402:7402"]
+    ports: ["127.0.0.1:7400:7400", "127.0.0.1:7402:7402", "127.0.0.1:7403:7405"]
   n2:
     <<: *node
     hostname: n2
-    environment: {AITTA_HOST: n2, AITTA_ENDPOINTS: "n2:7400,n3:7400,n1:7400"}
-    command: [serve, --data-dir, /var/lib/aitta, --node-id, n2, --host, n2, --seeds, "n1:7401,n2:7401,n3:7401", --insecure]
+    environment: {AITTA_ENDPOINTS: "n2:7400,n3:7400,n1:7400"}
+    command: >-
+      serve --data-dir /var/lib/aitta --node-id n2 --host n2 --bind 0.0.0.0 --seeds n1:7401,n2:7401,n3:7401 --insecure
+      --external-host 127.0.0.1 --external-grpc-port 7410 --external-http-port 7412 --external-redis-port 7413
+      -D aitta.redis.external-listener=7405
     volumes: ["n2:/var/lib/aitta"]
-    ports: ["127.0.0.1:7412:7402"]
+    ports: ["127.0.0.1:7410:7400", "127.0.0.1:7412:7402", "127.0.0.1:7413:7405"]
   n3:
     <<: *node
     hostname: n3
-    environment: {AITTA_HOST: n3, AITTA_ENDPOINTS: "n3:7400,n1:7400,n2:7400"}
-    command: [serve, --data-dir, /var/lib/aitta, --node-id, n3, --host, n3, --seeds, "n1:7401,n2:7401,n3:7401", --insecure]
+    environment: {AITTA_ENDPOINTS: "n3:7400,n1:7400,n2:7400"}
+    command: >-
+      serve --data-dir /var/lib/aitta --node-id n3 --host n3 --bind 0.0.0.0 --seeds n1:7401,n2:7401,n3:7401 --insecure
+      --external-host 127.0.0.1 --external-grpc-port 7420 --external-http-port 7422 --external-redis-port 7423
+      -D aitta.redis.external-listener=7405
     volumes: ["n3:/var/lib/aitta"]
-    ports: ["127.0.0.1:7422:7402"]
+    ports: ["127.0.0.1:7420:7400", "127.0.0.1:7422:7402", "127.0.0.1:7423:7405"]
 
   prometheus:
     image: prom/prometheus:v2.53.4

@@ -6,7 +6,7 @@ import { attribute, byId, el, follow, notice, text } from './dom.js';
 import { bytes, count, latency, millis, number, rate, roundMillis, short } from './format.js';
 import { KeyBrowser } from './keys.js';
 import { ClusterMap } from './map.js';
-import { attention, isLive, lacksPrimary, maxLag, membersOf, nameOf } from './model.js';
+import { attention, httpEndpointOf, isLive, lacksPrimary, maxLag, membersOf, nameOf } from './model.js';
 import { nodesTable, showMigrations, showNodes, showSlowLog, showTables, slowLogTable, tablesTable } from './panels.js';
 
 /** The API reports the live state of no more partitions than this at once. */
@@ -265,8 +265,9 @@ function showLost(lost, at) {
   }
   place.hidden = !lost;
   if (lost) {
-    const others = (feeds.topology.data?.nodes ?? []).filter((node) => node.http_endpoint && node.http_endpoint !== location.host);
-    const links = others.flatMap((node) => [' ', el('a', { href: `${location.protocol}//${node.http_endpoint}/` }, node.id)]);
+    const nodes = feeds.topology.data?.nodes ?? [];
+    const others = nodes.map((node) => [node.id, httpEndpointOf(node, nodes)]).filter(([, address]) => address && address !== location.host);
+    const links = others.flatMap(([id, address]) => [' ', el('a', { href: `${location.protocol}//${address}/` }, id)]);
     const seen = at ? ` The data shown is from ${new Date(at).toLocaleTimeString('en-GB')}.` : '';
     place.replaceChildren(`${location.host} does not respond; retrying.${seen}`, ...(links.length > 0 ? [' Try another node:', ...links] : []));
   }

@@ -2,7 +2,7 @@
 
 import { attribute, el, follow, text } from './dom.js';
 import { bytes, count, plural, rate, span, words } from './format.js';
-import { flagOf, isLive, nameOf, slotsOf } from './model.js';
+import { flagOf, httpEndpointOf, isLive, nameOf, slotsOf } from './model.js';
 
 /** More cells than this help nobody, and slow the page down. */
 const MAX_CELLS = 6000;
@@ -169,6 +169,7 @@ export class ClusterMap {
   }
 
   #nodeDetails(node) {
+    const http = httpEndpointOf(node, this.view.nodes);
     const load = this.view.loads.get(node.id);
     return [
       el('h3', {}, `Node ${node.id}`),
@@ -178,8 +179,9 @@ export class ClusterMap {
         ['Weight', node.weight],
         ['Orchestrator', this.view.orchestrator === node.id ? 'runs here' : null],
         ['Clients', node.grpc_endpoint],
+        ['External clients', node.external?.grpc_endpoint],
         ['Other nodes', node.cluster_endpoint],
-        ['HTTP', node.http_endpoint ? el('a', { href: `${location.protocol}//${node.http_endpoint}/` }, node.http_endpoint) : null],
+        ['HTTP', http ? el('a', { href: `${location.protocol}//${http}/` }, http) : null],
         ['Holds', `${count(node.primaries)} primary, ${count(node.secondaries)} secondary, ${count(node.learners)} learner`],
         ['Replaced by', node.replaced_by],
         ['Store', load?.storeBytes !== undefined ? bytes(load.storeBytes) : null],

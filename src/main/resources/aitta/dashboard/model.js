@@ -12,6 +12,12 @@ export const isLive = (node) => LIVE.has(node.state);
 /** The current members. The API also lists recently removed nodes, which must not raise a warning. */
 export const membersOf = (nodes) => nodes.filter((node) => node.state !== 'NODE_STATE_REMOVED');
 
+/** The address of a node's dashboard: the external one, unless this page was opened at an internal address. */
+export function httpEndpointOf(node, nodes) {
+  const isInside = nodes.some((one) => one.http_endpoint === location.host && one.external?.http_endpoint !== location.host);
+  return (!isInside && node.external?.http_endpoint) || node.http_endpoint;
+}
+
 export const nameOf = (partition) => `${partition.table}/${partition.partition}`;
 
 /** Whether the partition is the child of a split in progress. Its replicas are only just starting. */

@@ -14,8 +14,9 @@ import io.aitta.cli.tools.transfer.Resp;
 import io.aitta.kv.Element;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommands;
-import io.aitta.proto.v1.ListNodesRequest;
+import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.Topology;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -85,21 +86,35 @@ final class RedisPrompt implements AutoCloseable {
         String scheme = security.tls() || ca != null ? "rediss://" : "redis://";
         String token = security.tokenFile().isBlank() ? null : security.token();
         String problem = "it is disabled";
-        for (var node : admin.listNodes(ListNodesRequest.getDefaultInstance()).getNodesList()) {
+        var topology = admin.getTopology(GetTopologyRequest.getDefaultInstance());
+        for (String endpoint : redisEndpoints(topology)) {
             try {
-                if (!node.getRedisEndpoint().isEmpty()) {
-                    socket = RedisAddress.parse(scheme + node.getRedisEndpoint(), token, ca)
-                            .openSocket();
-                    in = new BufferedInputStream(socket.getInputStream());
+                socket = RedisAddress.parse(scheme + endpoint, token, ca).openSocket();
+                in = new BufferedInputStream(socket.getInputStream());
+                // Behind a forwarded port, an advertised address may be that of something else on this machine.
+                if (call("INFO", "server")
+                        .getText()
+                        .toStringUtf8()
+                        .contains("aitta_cluster_id:" + topology.getClusterId())) {
                     table = CliSettings.DEFAULT_TABLE;
                     return;
                 }
+                problem = endpoint + " leads to another server";
             } catch (IOException | JedisException e) {
                 problem = Throwables.getRootCause(e).getMessage();
             }
+            close();
         }
         throw CommandException.rejected(
                 "no node's Redis port can be used (" + problem + "); 'redis COMMAND' runs commands on keys over gRPC");
+    }
+
+    /** The external and the internal address of each node. */
+    private static List<String> redisEndpoints(Topology topology) {
+        return topology.getNodesList().stream()
+                .flatMap(node -> Stream.of(node.getExternal().getRedisEndpoint(), node.getRedisEndpoint()))
+                .filter(endpoint -> !endpoint.isEmpty())
+                .toList();
     }
 
     private RedisReply call(Object... command) throws IOException {

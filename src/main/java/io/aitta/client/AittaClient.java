@@ -67,7 +67,7 @@ public final class AittaClient implements AutoCloseable {
         executor.allowCoreThreadTimeOut(true);
         timer = Executors.newSingleThreadScheduledExecutor(daemons("aitta-client-timer-"));
         transport = new Transport(builder.credentials, builder.pipelining, executor, timer);
-        router = new Router(builder.endpoints, builder.zone, System::nanoTime, transport::ping);
+        router = new Router(builder.endpoints, builder.zone, System::nanoTime, transport::ping, transport::clusterIdAt);
         calls = new RetryingInvoker(
                 transport,
                 router,

@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import io.aitta.client.AddressChoice.Addresses;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Node;
@@ -28,7 +29,7 @@ import java.util.stream.IntStream;
  * Chooses the node for each call, based on the latest topology that the client has seen: the node of the primary or of
  * the nearest replica if that is known and responsive, otherwise another replica, otherwise any node. A wrong choice
  * only costs time, because every node accepts every call. Thread-safe. The first attempt of a call costs one look-up
- * and no allocation.
+ * and no allocation. {@link AddressChoice} decides by which addresses the nodes are known.
  *
  * <p>While there is no orchestrator, the topology may name an unreachable node as primary long after the other replicas
  * have elected a new one. They forward calls to it.
@@ -74,14 +75,22 @@ final class Router {
 
     /**
      * @param all the nodes that are up or unreachable, and the configured endpoints; at least one
+     * @param byNode the endpoint of each node id
      * @param absent the nodes that the cluster reports as unreachable or down
      */
-    private record View(long epoch, Map<String, TableView> tables, Endpoint[] all, Set<Endpoint> absent) {}
+    private record View(
+            Topology topology,
+            Addresses addresses,
+            Map<String, TableView> tables,
+            Endpoint[] all,
+            Map<String, Endpoint> byNode,
+            Set<Endpoint> absent) {}
 
     private final List<Endpoint> given;
     private final String zone;
     private final LongSupplier nanos;
     private final NodeStats stats;
+    private final AddressChoice choice;
     private volatile View view;
 
     /**
@@ -89,18 +98,26 @@ final class Router {
      * @param zone the client's zone; empty if unknown
      * @param nanos the monotonic clock, as {@link System#nanoTime}
      * @param ping tells whether a node responds; must not block or fail
+     * @param clusterIdAt see {@link AddressChoice}
      */
-    Router(List<Endpoint> given, String zone, LongSupplier nanos, Function<Endpoint, CompletionStage<Boolean>> ping) {
+    Router(
+            List<Endpoint> given,
+            String zone,
+            LongSupplier nanos,
+            Function<Endpoint, CompletionStage<Boolean>> ping,
+            Function<Endpoint, CompletionStage<String>> clusterIdAt) {
         this.given = List.copyOf(given);
         this.zone = zone;
         this.nanos = nanos;
         this.stats = new NodeStats(nanos, ping);
-        this.view = new View(0, Map.of(), all(List.of()), Set.of());
+        this.choice = new AddressChoice(this.given, nanos, clusterIdAt);
+        this.view =
+                new View(Topology.getDefaultInstance(), Addresses.NONE, Map.of(), all(List.of()), Map.of(), Set.of());
     }
 
     /** The epoch of the last topology; 0 if none yet. */
     long epoch() {
-        return view.epoch;
+        return view.topology.getEpoch();
     }
 
     /** The slots of a table's partitions; null: unknown. */
@@ -134,6 +151,7 @@ final class Router {
      */
     Endpoint pick(Place place, Preference preference, Set<Endpoint> tried) {
         View known = view;
+        probeAddresses(known);
         long now = nanos.getAsLong();
         TableView table = place == null ? null : known.tables.get(place.table);
         Endpoint wanted = null;
@@ -171,27 +189,48 @@ final class Router {
 
     /** Records the primary that a reply reported for a partition. */
     void learn(String table, PartitionRoute route) {
-        TableView known = view.tables.get(table);
-        if (known != null
-                && route.getPartition() < known.partitions
-                && !route.getEndpoint().isEmpty()) {
-            known.primaries.set(route.getPartition(), Endpoint.parse(route.getEndpoint()));
+        View current = view;
+        TableView known = current.tables.get(table);
+        // A route has only the internal address.
+        Endpoint primary =
+                current.addresses == Addresses.INTERNAL && !route.getEndpoint().isEmpty()
+                        ? Endpoint.parse(route.getEndpoint())
+                        : current.byNode.get(route.getPrimaryNode());
+        if (known != null && route.getPartition() < known.partitions && primary != null) {
+            known.primaries.set(route.getPartition(), primary);
         }
     }
 
     /** Uses this topology from now on, unless it is older than the last one. Node states change within an epoch. */
-    synchronized void learn(Topology topology) {
-        boolean isFromMinority = isFromMinority(topology);
-        if (topology.getEpoch() < view.epoch || topology.getEpoch() == view.epoch && isFromMinority) {
-            return;
+    void learn(Topology topology) {
+        synchronized (this) {
+            if (topology.getEpoch() > epoch() || topology.getEpoch() == epoch() && !isFromMinority(topology)) {
+                use(topology);
+            }
         }
+        probeAddresses(view);
+    }
+
+    private void probeAddresses(View known) {
+        if (known.addresses == Addresses.NONE) {
+            choice.probeIfDue(known.topology, this::addressesChosen);
+        }
+    }
+
+    private synchronized void addressesChosen() {
+        use(view.topology);
+    }
+
+    private void use(Topology topology) {
+        boolean isFromMinority = isFromMinority(topology);
+        Addresses addresses = choice.in(topology);
         var nodes = new HashMap<String, Node>();
         var endpoints = new HashMap<String, Endpoint>();
         var members = new ArrayList<Endpoint>();
         var absent = new HashSet<Endpoint>();
         for (Node node : topology.getNodesList()) {
-            if (!node.getGrpcEndpoint().isEmpty()) {
-                Endpoint endpoint = Endpoint.parse(node.getGrpcEndpoint());
+            Endpoint endpoint = addresses.of(node).orElse(null);
+            if (endpoint != null) {
                 nodes.put(node.getId(), node);
                 endpoints.put(node.getId(), endpoint);
                 if (isUp(node) || isUnreachable(node)) {
@@ -209,7 +248,7 @@ final class Router {
                 place(table, partition, nodes, endpoints);
             }
         }
-        view = new View(topology.getEpoch(), tables, all(members), Set.copyOf(absent));
+        view = new View(topology, addresses, tables, all(members), endpoints, Set.copyOf(absent));
         stats.forgetOthersThan(Set.of(view.all));
     }
 

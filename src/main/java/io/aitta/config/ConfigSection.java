@@ -6,6 +6,7 @@ import com.typesafe.config.ConfigValue;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.OptionalInt;
 import java.util.function.Function;
 
 /**
@@ -37,6 +38,14 @@ public final class ConfigSection {
     public int integer(String key, int min, int max) {
         String right = String.format(Locale.ROOT, "a whole number from %,d to %,d", min, max);
         return between((long) min, (long) max, key, right, root::getLong).intValue();
+    }
+
+    /** A port from 1 to 65,535; absent if the value is {@code word}. */
+    public OptionalInt portUnless(String word, String key) {
+        return string(key).equals(word)
+                ? OptionalInt.empty()
+                : OptionalInt.of(between(1L, 65_535L, key, "a port from 1 to 65,535, or " + word, root::getLong)
+                        .intValue());
     }
 
     public double number(String key, double min, double max) {

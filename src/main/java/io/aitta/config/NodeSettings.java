@@ -72,12 +72,17 @@ public record NodeSettings(
     }
 
     private static String host(ConfigSection section) {
+        return advertisedHost(section, "other nodes and clients");
+    }
+
+    /** Reads the key {@code host}, which cannot be a wildcard address, because {@code others} connect to it. */
+    static String advertisedHost(ConfigSection section, String others) {
         String host = withoutBrackets(section.string("host"));
-        boolean names = isHostAndPort(HostPort.of(host, 1)) && !host.equals("0.0.0.0") && !host.equals("::");
         section.require(
-                names,
+                isHostAndPort(HostPort.of(host, 1)) && !host.equals("0.0.0.0") && !host.equals("::"),
                 "host",
-                "a name or address by which other nodes and clients reach this one; a name has letters, digits, '-' and"
+                "a name or address by which " + others
+                        + " reach this one, without a port; a name has letters, digits, '-' and"
                         + " '.' (to listen on all addresses, use --bind 0.0.0.0)");
         return host;
     }

@@ -1,17 +1,22 @@
 package io.aitta.config;
 
+import java.util.OptionalInt;
+
 /**
  * The port for Redis clients; the section {@code aitta.redis}.
  *
  * @param enabled whether the port is open
  * @param port 0: any free port
  * @param connections the maximum number of client connections
+ * @param externalListener a second port, whose clients are told the external addresses while those of {@code port} are
+ *     told the internal ones; absent: all clients are told the external addresses
  */
-public record RedisSettings(boolean enabled, int port, int connections) {
+public record RedisSettings(boolean enabled, int port, int connections, OptionalInt externalListener) {
     static RedisSettings read(ConfigSection section) {
         return new RedisSettings(
                 section.flag("enabled"),
                 section.integer("port", 0, 65_535),
-                section.integer("connections", 1, 1_000_000));
+                section.integer("connections", 1, 1_000_000),
+                section.portUnless("off", "external-listener"));
     }
 }

@@ -27,6 +27,7 @@ public record Settings(
         GrpcSettings grpc,
         HttpSettings http,
         RedisSettings redis,
+        Optional<ExternalSettings> external,
         LimitSettings limits,
         Config config) {
     /**
@@ -45,6 +46,10 @@ public record Settings(
             Map.entry("--replication-port", "aitta.node.replication-port"),
             Map.entry("--http-port", "aitta.http.port"),
             Map.entry("--redis-port", "aitta.redis.port"),
+            Map.entry("--external-host", "aitta.external.host"),
+            Map.entry("--external-grpc-port", "aitta.external.grpc-port"),
+            Map.entry("--external-http-port", "aitta.external.http-port"),
+            Map.entry("--external-redis-port", "aitta.external.redis-port"),
             Map.entry("--seeds", "aitta.node.seeds"),
             Map.entry("--relocated", "aitta.node.relocated"),
             Map.entry("--zone", "aitta.node.zone"),
@@ -94,11 +99,19 @@ public record Settings(
                 !ConfigSection.of(merged, "aitta.journal").string("backend").equals("segments");
         var limits = LimitSettings.read(ConfigSection.of(merged, "aitta.limits"), hasSqlJournal);
         GrpcSettings grpc = GrpcSettings.read(ConfigSection.of(merged, "aitta.grpc"), executionTime(merged), limits);
+        var external = ExternalSettings.read(ConfigSection.of(merged, "aitta.external"));
+        var redis = RedisSettings.read(ConfigSection.of(merged, "aitta.redis"));
+        ConfigSection.of(merged, "aitta.redis")
+                .require(
+                        redis.externalListener().isEmpty() || external.isPresent(),
+                        "external-listener",
+                        "set together with aitta.external.host (--external-host)");
         return new Settings(
                 NodeSettings.read(ConfigSection.of(merged, "aitta.node")),
                 grpc,
                 HttpSettings.read(ConfigSection.of(merged, "aitta.http")),
-                RedisSettings.read(ConfigSection.of(merged, "aitta.redis")),
+                redis,
+                external,
                 limits,
                 merged);
     }

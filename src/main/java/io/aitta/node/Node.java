@@ -27,6 +27,7 @@ import io.aitta.common.NodeId;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.DataDirectory;
+import io.aitta.config.ExternalSettings;
 import io.aitta.config.HealthSettings;
 import io.aitta.config.RedisSettings;
 import io.aitta.config.Settings;
@@ -93,6 +94,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
@@ -641,7 +643,13 @@ final class Node implements AutoCloseable {
         String host = settings.node().host();
         var protection = security.protection();
         if (protection.isOpen()) {
-            return new LoopbackGuard(host, security.isInsecure());
+            var names = Stream.concat(
+                    Stream.of(host, settings.node().bind()), settings.external().map(ExternalSettings::host).stream());
+            return new LoopbackGuard(
+                    names.filter(name -> !name.equals("0.0.0.0") && !name.equals("::"))
+                            .distinct()
+                            .toList(),
+                    security.isInsecure());
         }
         return BindAddressValidator.isLoopback(settings.node().bind())
                 ? new TokenGuard(protection.access(), host)
@@ -696,7 +704,7 @@ final class Node implements AutoCloseable {
 
     private NodeInfo info() {
         var node = settings.node();
-        return NodeInfo.unregistered(
+        var info = NodeInfo.unregistered(
                         self,
                         directory.identity().incarnation(),
                         node.host(),
@@ -706,6 +714,10 @@ final class Node implements AutoCloseable {
                         node.zone(),
                         node.weight())
                 .withRedisEndpoint(ports.redis() == 0 ? "" : HostPort.of(node.host(), ports.redis()));
+        int redis = ports.redis() == 0 ? 0 : settings.redis().externalListener().orElse(ports.redis());
+        return settings.external()
+                .map(external -> info.withExternal(external.endpoints(ports.grpc(), ports.http(), redis)))
+                .orElse(info);
     }
 
     /** The ports that the node has opened. */

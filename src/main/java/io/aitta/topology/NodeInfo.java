@@ -3,6 +3,7 @@ package io.aitta.topology;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
 import io.aitta.proto.record.v1.NodeRecord;
+import io.aitta.proto.v1.ExternalEndpoints;
 import io.aitta.proto.v1.Node;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -86,6 +87,10 @@ public final class NodeInfo extends RecordView<NodeRecord> {
 
     public NodeInfo withRedisEndpoint(String endpoint) {
         return with(next -> next.getNodeBuilder().setRedisEndpoint(endpoint));
+    }
+
+    public NodeInfo withExternal(ExternalEndpoints endpoints) {
+        return with(next -> next.getNodeBuilder().setExternal(endpoints));
     }
 
     /** Overrides the node's own weight. */

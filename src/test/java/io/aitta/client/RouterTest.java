@@ -29,10 +29,16 @@ import org.junit.jupiter.api.Test;
 /** A table of one partition: its primary on node 1, secondaries on 2 and 3, a learner on 4; node 5 holds nothing. */
 class RouterTest {
     private static final Place KEY = new Place("t", "a".getBytes(StandardCharsets.UTF_8));
+    private static final Endpoint ALIAS = new Endpoint("127.0.0.1", 17_400);
 
     private final List<CompletableFuture<Boolean>> pings = new ArrayList<>();
     /** Frozen unless a test advances it: a router forgets latencies after a while. */
     private long nanos;
+
+    /** The cluster at each address. Nothing responds at the others. */
+    private final Map<Endpoint, String> clusters = new HashMap<>();
+
+    private final List<Endpoint> probed = new ArrayList<>();
 
     private final Router router = router("");
 
@@ -42,13 +48,15 @@ class RouterTest {
         topology.publish(FakeTopology.of(1, "t", 2));
         topology.splitAt(1, 12_288);
         topology.splitAt(2, 14_336);
-        var informed = new Router(List.of(Endpoint.parse("a:1")), "", () -> 0, node -> new CompletableFuture<>());
+        var informed = new Router(List.of(Endpoint.parse("a:1")), "", () -> 0, this::ping, this::clusterIdAt);
         informed.learn(topology.current());
         assertThat(informed.withAncestors("t", IntStream.of(3))).containsExactly(3, 2, 1);
     }
 
     @Test
     void a_key_goes_to_the_primary_of_the_partition_that_owns_its_slot() {
+        var router =
+                new Router(List.of(Endpoint.parse("10.0.0.1:7400")), "", () -> nanos, this::ping, this::clusterIdAt);
         router.learn(FakeTopology.uneven().toBuilder().setEpoch(99).build());
         var inSlot866 = new Router.Place("t", "hello".getBytes(StandardCharsets.UTF_8));
         assertThat(router.pick(inSlot866, Router.Preference.PRIMARY, Set.of()))
@@ -57,7 +65,7 @@ class RouterTest {
 
     @Test
     void whileNothingIsKnownTheGivenEndpointsAreAsked() {
-        var fresh = new Router(List.of(node(1), node(2)), "", () -> nanos, this::ping);
+        var fresh = new Router(List.of(node(1), node(2)), "", () -> nanos, this::ping, this::clusterIdAt);
         assertThat(picks(fresh, Preference.PRIMARY, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(2));
     }
 
@@ -218,6 +226,84 @@ class RouterTest {
         assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
     }
 
+    @Test
+    void aClientThatWasGivenAnExternalAddressUsesOnlyThose() {
+        var outside = informed(external(5));
+        assertThat(picks(outside, Preference.PRIMARY, Set.of()).keySet()).containsExactly(external(1));
+        assertThat(picks(outside, Preference.NEAREST, Set.of()).keySet())
+                .containsOnly(external(1), external(2), external(3));
+        outside.learn(
+                "t",
+                PartitionRoute.newBuilder()
+                        .setPrimaryNode("n3")
+                        .setEndpoint("n3:1")
+                        .build());
+        assertThat(picks(outside, Preference.PRIMARY, Set.of()).keySet()).containsExactly(external(3));
+        assertThat(picks(informed(node(5)), Preference.PRIMARY, Set.of()).keySet())
+                .containsExactly(node(1));
+        assertThat(probed).isEmpty();
+    }
+
+    @Test
+    void behindAForwardedPortOnlyThatPortIsUsedEvenIfAnotherClusterHasTheNodesAddresses() {
+        clusters.put(node(1), "another");
+        clusters.put(external(1), "another");
+        var forwarded = informed(ALIAS);
+        forwarded.learn(
+                "t",
+                PartitionRoute.newBuilder()
+                        .setPrimaryNode("n3")
+                        .setEndpoint("n3:1")
+                        .build());
+        forwarded.stats().failed(ALIAS);
+        assertThat(picks(forwarded, Preference.PRIMARY, Set.of(ALIAS)).keySet()).containsExactly(ALIAS);
+        assertThat(forwarded.pick("t", 0)).isEqualTo(ALIAS);
+        assertThat(forwarded.slots("t").partitions()).containsExactly(0);
+        assertThat(probed).as("one round, however many calls").hasSize(6);
+    }
+
+    @Test
+    void behindALoadBalancerTheAddressesThatRespondAreUsedAndAtBestTheInternalOnes() {
+        clusters.put(external(2), "ours");
+        assertThat(picks(informed(ALIAS), Preference.PRIMARY, Set.of()).keySet())
+                .containsExactly(external(1));
+        clusters.put(node(3), "ours");
+        assertThat(picks(informed(ALIAS), Preference.PRIMARY, Set.of()).keySet())
+                .containsExactly(node(1));
+    }
+
+    @Test
+    void addressesThatDidNotRespondAreProbedAgain() {
+        var balanced = informed(ALIAS);
+        clusters.put(node(2), "ours");
+        assertThat(picks(balanced, Preference.PRIMARY, Set.of()).keySet()).containsExactly(ALIAS);
+        nanos += TimeUnit.SECONDS.toNanos(1);
+        balanced.pick(KEY, Preference.PRIMARY, Set.of());
+        assertThat(picks(balanced, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
+    }
+
+    /** A router that knows a topology in which all nodes have external addresses. */
+    private Router informed(Endpoint given) {
+        var topology = topology(1).toBuilder().setClusterId("ours");
+        for (int n = 1; n <= 5; n++) {
+            topology.getNodesBuilder(n - 1)
+                    .getExternalBuilder()
+                    .setGrpcEndpoint(external(n).toString());
+        }
+        var informed = new Router(List.of(given), "", () -> nanos, this::ping, this::clusterIdAt);
+        informed.learn(topology.build());
+        return informed;
+    }
+
+    private static Endpoint external(int n) {
+        return new Endpoint("gateway", 7400 + n);
+    }
+
+    private CompletableFuture<String> clusterIdAt(Endpoint address) {
+        probed.add(address);
+        return CompletableFuture.completedFuture(clusters.getOrDefault(address, ""));
+    }
+
     /** Picks an endpoint 1,000 times and counts how often each one is picked. */
     private static Map<Endpoint, Integer> picks(Router router, Preference preference, Set<Endpoint> tried) {
         var counts = new HashMap<Endpoint, Integer>();
@@ -242,7 +328,7 @@ class RouterTest {
     }
 
     private Router router(String zone) {
-        var router = new Router(List.of(node(5)), zone, () -> nanos, this::ping);
+        var router = new Router(List.of(node(5)), zone, () -> nanos, this::ping, this::clusterIdAt);
         router.learn(topology(1));
         return router;
     }

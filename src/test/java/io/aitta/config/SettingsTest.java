@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,7 +30,7 @@ class SettingsTest {
                 .isEqualTo(new GrpcSettings(
                         7400, 4096, Duration.ofSeconds(10), Duration.ofSeconds(60), Duration.ofMinutes(2), 65 << 20));
         assertThat(settings.http().port()).isEqualTo(7402);
-        assertThat(settings.redis()).isEqualTo(new RedisSettings(true, 7403, 4096));
+        assertThat(settings.redis()).isEqualTo(new RedisSettings(true, 7403, 4096, OptionalInt.empty()));
         assertThat(settings.limits())
                 .isEqualTo(new LimitSettings(1024, 16 << 20, 10_000, 64 << 20, 4096, 0, 16_384, 16_384, 1024));
     }
@@ -109,6 +110,10 @@ class SettingsTest {
                 "aitta.http.port | -1 | a whole number from 0 to 65,535",
                 "aitta.node.weight | 10001 | a whole number from 0 to 10,000",
                 "aitta.node.bind | 0.0.0.0:7400 | a name or address of this machine without a port",
+                "aitta.external.host | db.example.com:7400 | a name or address by which clients outside",
+                "aitta.external.redis-port | 6379 | set together with aitta.external.host",
+                "aitta.external.grpc-port | 0 | a port from 1 to 65,535, or auto",
+                "aitta.redis.external-listener | 7405 | set together with aitta.external.host",
                 "aitta.node.host | 0.0.0.0 | a name or address by which other nodes",
                 "aitta.node.zone | a/b | 1 to 64 letters",
                 "aitta.node.data-dir | ' ' | the name of a directory",

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Checks the Dockerfile and the compose file, as far as this is possible without a container engine. */
+/** Checks that the Dockerfile and the compose file agree with the node's settings. {@code deploy/docker/smoke-test} runs them. */
 @Timeout(30)
 class ImageTest {
     private static final Path DOCKER = Manifests.DEPLOY.resolve("docker");
@@ -100,7 +100,7 @@ class ImageTest {
     }
 
     @Test
-    void composeStartsThreeNodesThatKnowEachOther() throws IOException {
+    void composesNodesKnowEachOtherAndAdvertiseThePortsThatArePublished() throws IOException {
         JsonNode compose = Manifests.tree(Files.readString(DOCKER.resolve("compose.yaml")));
         assertThat(compose.get("services").fieldNames())
                 .toIterable()
@@ -110,21 +110,29 @@ class ImageTest {
             if (!service.getKey().startsWith("n")) {
                 return;
             }
-            var words = new ArrayList<String>();
-            service.getValue().get("command").forEach(word -> words.add(word.asText()));
+            var words = List.of(service.getValue().get("command").asText().split(" "));
             var settings = Settings.load(StartCommands.serve(words));
             String id = service.getKey();
             assertThat(settings.node().id()).hasToString("Optional[" + id + "]");
             assertThat(settings.node().host())
                     .isEqualTo(id)
-                    .isEqualTo(service.getValue().get("hostname").asText())
-                    .isEqualTo(service.getValue().at("/environment/AITTA_HOST").asText());
+                    .isEqualTo(service.getValue().get("hostname").asText());
             assertThat(settings.node().seeds()).isEqualTo(seeds);
             assertThat(service.getValue().get("volumes").get(0).asText())
                     .isEqualTo(id + ":" + settings.node().dataDir());
-            assertThat(service.getValue().get("ports").get(0).asText())
-                    .startsWith("127.0.0.1:")
-                    .endsWith(":" + settings.http().port());
+            assertThat(settings.node().bind()).isEqualTo("0.0.0.0");
+            int grpc = settings.grpc().port();
+            int http = settings.http().port();
+            int redis = settings.redis().externalListener().orElseThrow();
+            var advertised = settings.external().orElseThrow().endpoints(grpc, http, redis);
+            assertThat(service.getValue().get("ports"))
+                    .extracting(JsonNode::asText)
+                    .containsExactly(
+                            advertised.getGrpcEndpoint() + ":" + grpc,
+                            advertised.getHttpEndpoint() + ":" + http,
+                            advertised.getRedisEndpoint() + ":" + redis)
+                    .as("the nodes are not protected")
+                    .allMatch(published -> published.startsWith("127.0.0.1:"));
         });
         assertThat(compose.at("/x-node/image").asText()).isEqualTo("aitta:" + version());
     }

@@ -5,6 +5,7 @@ import io.aitta.api.TextSanitizer;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.Authorizer;
 import java.net.InetAddress;
+import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
@@ -16,16 +17,16 @@ import org.apache.pekko.http.javadsl.model.headers.Host;
  * The access rules for a node without tokens. Local callers may do everything, and remote callers may only use the
  * health checks. Requests that other sites make through a local browser are detected by their host name and rejected.
  *
- * @param ownHost the host name of this node
+ * @param ownHosts the names and addresses of this node
  * @param everyone whether remote callers have the same rights as local ones
  */
-public record LoopbackGuard(String ownHost, boolean everyone) implements HttpGuard {
+public record LoopbackGuard(List<String> ownHosts, boolean everyone) implements HttpGuard {
     private static final Pattern ADDRESS = Pattern.compile("[0-9.]+|\\[?[0-9a-fA-F:.]*:[0-9a-fA-F:.]*]?");
 
     private static final String ANYONE = Authorizer.OPEN.caller(null).name();
 
     public LoopbackGuard(String ownHost) {
-        this(ownHost, false);
+        this(List.of(ownHost), false);
     }
 
     @Override
@@ -54,13 +55,14 @@ public record LoopbackGuard(String ownHost, boolean everyone) implements HttpGua
                 .map(host -> ApiException.of(
                         ErrorReason.HOST_NOT_ALLOWED,
                         "the host name '" + TextSanitizer.shortened(host)
-                                + "' is not accepted; use an IP address, localhost or " + ownHost));
+                                + "' is not accepted; use an IP address, localhost or "
+                                + String.join(" or ", ownHosts)));
     }
 
     private boolean isOurs(String host) {
         return host.isEmpty()
                 || host.equalsIgnoreCase("localhost")
-                || host.equalsIgnoreCase(ownHost)
+                || ownHosts.stream().anyMatch(host::equalsIgnoreCase)
                 || ADDRESS.matcher(host).matches();
     }
 }

@@ -43,6 +43,9 @@ final class Client {
     final long id;
     final String address;
     final String localAddress;
+    /** Whether the client is told the nodes' external addresses, where they have one. */
+    final boolean isExternal;
+
     final long sinceMillis = System.currentTimeMillis();
     final Outbox outbox;
 
@@ -99,10 +102,11 @@ final class Client {
     private final Map<Watched, Long> watched = new LinkedHashMap<>();
     private long watchedBytes;
 
-    Client(long id, String address, String localAddress) {
+    Client(long id, String address, String localAddress, boolean isExternal) {
         this.id = id;
         this.address = address;
         this.localAddress = localAddress;
+        this.isExternal = isExternal;
         this.outbox = new Outbox(address, new Invalidations(() -> subscriptionCount() > 0));
     }
 

@@ -34,13 +34,13 @@ final class Clients {
         return limit;
     }
 
-    /** Only the thread that accepts connections may call this. */
+    /** Only the threads that accept connections may call this. With two ports, the limit may be exceeded by one. */
     boolean hasCapacity() {
         return connected.size() < limit;
     }
 
-    Client connect(String address, String localAddress) {
-        var client = new Client(lastId.incrementAndGet(), address, localAddress);
+    Client connect(String address, String localAddress, boolean isExternal) {
+        var client = new Client(lastId.incrementAndGet(), address, localAddress, isExternal);
         connected.put(client.id, client);
         return client;
     }

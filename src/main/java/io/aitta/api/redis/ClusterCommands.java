@@ -32,7 +32,10 @@ final class ClusterCommands {
         }
         var services = request.services;
         var view = new ClusterView(
-                services.node().topology().current(), services.routing().now(), request.client.table);
+                services.node().topology().current(),
+                services.routing().now(),
+                request.client.table,
+                request.client.isExternal);
         String self = services.node().self().value();
         Reply reply =
                 switch (subcommand) {

@@ -37,12 +37,15 @@ final class ClusterView {
     private final List<Member> members = new ArrayList<>();
     private final List<Range> ranges = new ArrayList<>();
 
-    /** @param table if there is no such table, the cluster has no slots */
-    ClusterView(Topology topology, RoutingTable routing, String table) {
+    /**
+     * @param table if there is no such table, the cluster has no slots
+     * @param isExternal see {@link Client#isExternal}
+     */
+    ClusterView(Topology topology, RoutingTable routing, String table, boolean isExternal) {
         this.routing = routing;
         Map<String, Member> byId = new HashMap<>();
         for (Node node : topology.getNodesList()) {
-            member(node).ifPresent(member -> {
+            member(node, isExternal).ifPresent(member -> {
                 members.add(member);
                 byId.put(node.getId(), member);
             });
@@ -78,8 +81,9 @@ final class ClusterView {
         }
     }
 
-    static Optional<Member> member(Node node) {
-        String endpoint = node.getRedisEndpoint();
+    static Optional<Member> member(Node node, boolean isExternal) {
+        String endpoint =
+                isExternal && node.hasExternal() ? node.getExternal().getRedisEndpoint() : node.getRedisEndpoint();
         if (endpoint.isEmpty()) {
             return Optional.empty();
         }

@@ -209,7 +209,7 @@ final class CommandDispatcher {
         int slot = KeyHash.slotOf(request.raw(request.command.keysOf(request).get(0)));
         services.node().topology().current().getNodesList().stream()
                 .filter(node -> node.getId().equals(primary))
-                .flatMap(node -> ClusterView.member(node).stream())
+                .flatMap(node -> ClusterView.member(node, request.client.isExternal).stream())
                 .findFirst()
                 .ifPresent(member -> {
                     throw new RedisException("MOVED " + slot + " " + member.endpoint());

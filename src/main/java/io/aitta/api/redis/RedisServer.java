@@ -26,6 +26,8 @@ import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -65,12 +67,14 @@ public final class RedisServer {
 
     private static final ByteString FULL = ByteString.fromString("-ERR max number of clients reached\r\n");
 
-    private final ServerBinding binding;
+    /** The usual port, and then the external listener if there is one. */
+    private final List<ServerBinding> bindings;
+
     private final SharedKillSwitch connections;
     private final Clients clients;
 
-    private RedisServer(ServerBinding binding, SharedKillSwitch connections, Clients clients) {
-        this.binding = binding;
+    private RedisServer(List<ServerBinding> bindings, SharedKillSwitch connections, Clients clients) {
+        this.bindings = bindings;
         this.connections = connections;
         this.clients = clients;
     }
@@ -143,63 +147,79 @@ public final class RedisServer {
                             system.executionContext());
         }
         var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));
-        var connections = KillSwitches.shared("redis-connections");
-        var materializer = SystemMaterializer.get(system).materializer();
-        List<SocketOption> options = List.of(TcpSO.tcpNoDelay(true), new KeepAlive());
-        int connectionBytes = CONNECTION_BYTES + (protection.tls().isPresent() ? Tls.CONNECTION_BYTES : 0);
-        var tcp = Tcp.get(Adapter.toClassic(system));
-        Source<IncomingConnection, CompletionStage<ServerBinding>> incoming = protection
-                .tls()
-                .map(tls -> tcp.bindWithTls(
-                        host,
-                        settings.port(),
-                        tls::serverEngine,
-                        BACKLOG,
-                        options,
-                        Optional.empty(),
-                        session -> Optional.empty(),
-                        TLSClosing.eagerClose()))
-                .orElseGet(() -> tcp.bind(host, settings.port(), BACKLOG, options, true, Optional.empty()));
-        return incoming.to(Sink.foreach(connection -> {
-                    if (clients.hasCapacity()) {
-                        services.statistics().add(Statistics.Total.TOTAL_CONNECTIONS_RECEIVED, 1);
-                        serve(connection, connectionBytes, dispatch, services, connections, materializer);
-                    } else {
-                        services.statistics().add(Statistics.Total.REJECTED_CONNECTIONS, 1);
-                        connection.handleWith(
-                                Flow.fromSinkAndSource(Sink.cancelled(), Source.single(FULL)), materializer);
-                    }
-                }))
-                .run(materializer)
-                .handle((binding, failure) -> {
-                    if (failure != null) {
-                        throw BindFailures.explained(host, settings.port(), "--redis-port", failure);
-                    }
-                    return new RedisServer(binding, connections, clients);
-                });
+        var listener =
+                new Listener(system, host, protection, dispatch, services, KillSwitches.shared("redis-connections"));
+        OptionalInt external = settings.externalListener();
+        return listener.bind(settings.port(), "--redis-port", external.isEmpty())
+                .thenCompose(first -> external.isEmpty()
+                        ? CompletableFuture.completedFuture(List.of(first))
+                        : listener.bind(external.getAsInt(), "aitta.redis.external-listener", true)
+                                .thenApply(second -> List.of(first, second)))
+                .thenApply(bindings -> new RedisServer(bindings, listener.connections(), clients));
     }
 
-    private static void serve(
-            IncomingConnection connection,
-            int connectionBytes,
+    /** What all connections share, on whichever port they arrive. */
+    private record Listener(
+            ActorSystem<?> system,
+            String host,
+            PortSecurity protection,
             CommandDispatcher dispatch,
             Services services,
-            SharedKillSwitch connections,
-            Materializer materializer) {
-        var client = services.clients().connect(text(connection.remoteAddress()), text(connection.localAddress()));
-        services.permissions().greet(client);
-        var account = services.node()
-                .admission()
-                .memory()
-                .open("the Redis connection from " + client.address, connectionBytes);
-        connection
-                .flow()
-                .join(Flow.of(ByteString.class)
-                        .via(connections.flow())
-                        .via(new ConnectionStage(dispatch, services, client, account)))
-                // By default the TLS stage would buffer 16 messages in each direction, outside the memory budget.
-                .withAttributes(Attributes.inputBuffer(1, 1))
-                .run(materializer);
+            SharedKillSwitch connections) {
+        /**
+         * @param setting how to choose another port, for the error message
+         * @param isExternal see {@link Client#isExternal}
+         */
+        CompletionStage<ServerBinding> bind(int port, String setting, boolean isExternal) {
+            var materializer = SystemMaterializer.get(system).materializer();
+            List<SocketOption> options = List.of(TcpSO.tcpNoDelay(true), new KeepAlive());
+            var tcp = Tcp.get(Adapter.toClassic(system));
+            Source<IncomingConnection, CompletionStage<ServerBinding>> incoming = protection
+                    .tls()
+                    .map(tls -> tcp.bindWithTls(
+                            host,
+                            port,
+                            tls::serverEngine,
+                            BACKLOG,
+                            options,
+                            Optional.empty(),
+                            session -> Optional.empty(),
+                            TLSClosing.eagerClose()))
+                    .orElseGet(() -> tcp.bind(host, port, BACKLOG, options, true, Optional.empty()));
+            return incoming.to(Sink.foreach(connection -> {
+                        if (services.clients().hasCapacity()) {
+                            services.statistics().add(Statistics.Total.TOTAL_CONNECTIONS_RECEIVED, 1);
+                            serve(connection, isExternal, materializer);
+                        } else {
+                            services.statistics().add(Statistics.Total.REJECTED_CONNECTIONS, 1);
+                            connection.handleWith(
+                                    Flow.fromSinkAndSource(Sink.cancelled(), Source.single(FULL)), materializer);
+                        }
+                    }))
+                    .run(materializer)
+                    .exceptionally(failure -> {
+                        throw BindFailures.explained(host, port, setting, failure);
+                    });
+        }
+
+        private void serve(IncomingConnection connection, boolean isExternal, Materializer materializer) {
+            int connectionBytes = CONNECTION_BYTES + (protection.tls().isPresent() ? Tls.CONNECTION_BYTES : 0);
+            var client = services.clients()
+                    .connect(text(connection.remoteAddress()), text(connection.localAddress()), isExternal);
+            services.permissions().greet(client);
+            var account = services.node()
+                    .admission()
+                    .memory()
+                    .open("the Redis connection from " + client.address, connectionBytes);
+            connection
+                    .flow()
+                    .join(Flow.of(ByteString.class)
+                            .via(connections.flow())
+                            .via(new ConnectionStage(dispatch, services, client, account)))
+                    // By default the TLS stage would buffer 16 messages in each direction, outside the memory budget.
+                    .withAttributes(Attributes.inputBuffer(1, 1))
+                    .run(materializer);
+        }
     }
 
     /**
@@ -229,7 +249,7 @@ public final class RedisServer {
 
     /** The bound address, with the actual port number if port 0 was configured. */
     public InetSocketAddress address() {
-        return binding.localAddress();
+        return bindings.get(0).localAddress();
     }
 
     /** The number of connected clients. */
@@ -243,7 +263,9 @@ public final class RedisServer {
      * @param limit the maximum time to wait for these replies
      */
     public CompletionStage<Done> close(Duration limit) {
-        return binding.unbind()
+        return CompletableFuture.allOf(bindings.stream()
+                        .map(binding -> binding.unbind().toCompletableFuture())
+                        .toArray(CompletableFuture<?>[]::new))
                 .thenCompose(unbound -> {
                     connections.shutdown();
                     return clients.allGone().completeOnTimeout(null, limit.toMillis(), TimeUnit.MILLISECONDS);

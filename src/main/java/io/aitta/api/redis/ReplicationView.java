@@ -20,7 +20,8 @@ record ReplicationView(Member master, List<Member> replicas, boolean allAreMaste
     /** Offsets are not reported, but Lettuce does not read from a replica whose offset is 0. */
     static final int OFFSET = 1;
 
-    static ReplicationView of(RoutingTable routing, String table) {
+    /** @param isExternal see {@link Client#isExternal} */
+    static ReplicationView of(RoutingTable routing, String table, boolean isExternal) {
         String server = Databases.settingsTableOf(routing, table);
         if (!routing.hasTable(server)) {
             return new ReplicationView(null, List.of(), true, false);
@@ -29,7 +30,7 @@ record ReplicationView(Member master, List<Member> replicas, boolean allAreMaste
         boolean isStandalone = routes.redisMode() == RedisMode.REDIS_MODE_STANDALONE;
         boolean isCluster = routes.redisMode() == RedisMode.REDIS_MODE_CLUSTER || routes.isSharded() && !isStandalone;
         boolean allAreMasters = isStandalone || routes.isSharded();
-        var ranges = new ClusterView(routing.topology(), routing, server).ranges();
+        var ranges = new ClusterView(routing.topology(), routing, server, isExternal).ranges();
         return ranges.isEmpty()
                 ? new ReplicationView(null, List.of(), allAreMasters, isCluster)
                 : new ReplicationView(
@@ -40,7 +41,7 @@ record ReplicationView(Member master, List<Member> replicas, boolean allAreMaste
     }
 
     static ReplicationView of(Request request) {
-        return of(request.services.routing().now(), request.client.table);
+        return of(request.services.routing().now(), request.client.table, request.client.isExternal);
     }
 
     boolean isReplica(Request request) {

@@ -22,9 +22,12 @@ import java.util.stream.Stream;
 final class Sentinel {
     private static final String ALIAS = "mymaster";
 
+    /** The clients that are told the same address for a master name. */
+    private record Audience(String name, boolean isExternal) {}
+
     private final Services services;
     /** The last known master of each name. */
-    private final Map<String, Member> announced = new HashMap<>();
+    private final Map<Audience, Member> announced = new HashMap<>();
 
     Sentinel(Services services) {
         this.services = services;
@@ -33,18 +36,25 @@ final class Sentinel {
     /** Publishes +switch-master to this node's subscribers, for each master that has changed since the last call. */
     synchronized void announce() {
         var routing = services.routing().now();
-        announced.keySet().removeIf(name -> !routing.hasTable(tableOf(name)));
+        announced.keySet().removeIf(known -> !routing.hasTable(tableOf(known.name())));
         names(routing).forEach(name -> {
-            var master = ReplicationView.of(routing, tableOf(name)).master();
-            var old = master == null ? null : announced.put(name, master);
-            if (old != null && !old.equals(master)) {
-                String text = name + " " + old.host() + " " + old.port() + " " + master.host() + " " + master.port();
-                var message = Publication.newBuilder()
-                        .setChannel(Publications.SWITCH_MASTER)
-                        .setPayload(ByteString.copyFromUtf8(text));
-                services.subscriptions().deliver(Subscriptions.NO_TABLE, message.build());
-            }
+            announce(routing, new Audience(name, false));
+            announce(routing, new Audience(name, true));
         });
+    }
+
+    private void announce(RoutingTable routing, Audience to) {
+        var master =
+                ReplicationView.of(routing, tableOf(to.name()), to.isExternal()).master();
+        var old = master == null ? null : announced.put(to, master);
+        if (old != null && !old.equals(master)) {
+            String text = to.name() + " " + old.host() + " " + old.port() + " " + master.host() + " " + master.port();
+            var message = Publication.newBuilder()
+                    .setChannel(Publications.SWITCH_MASTER)
+                    .setPayload(ByteString.copyFromUtf8(text));
+            services.subscriptions()
+                    .deliver(Subscriptions.NO_TABLE, message.build(), client -> client.isExternal == to.isExternal());
+        }
     }
 
     private static Stream<String> names(RoutingTable routing) {
@@ -64,8 +74,9 @@ final class Sentinel {
             case "MYID" -> Reply.bulk(ClusterView.nameOf(self(request)));
             case "MASTERS" ->
                 Reply.lazy(() -> Reply.of(names(routing)
-                        .filter(name ->
-                                ReplicationView.of(routing, tableOf(name)).master() != null)
+                        .filter(name -> ReplicationView.of(routing, tableOf(name), request.client.isExternal)
+                                        .master()
+                                != null)
                         .map(name -> master(request, routing, name))
                         .toList()));
             case "GET-MASTER-ADDR-BY-NAME" -> {
@@ -113,7 +124,7 @@ final class Sentinel {
         if (table.startsWith("_") || !routing.hasTable(table)) {
             throw new RedisException("ERR No such master with that name");
         }
-        var view = ReplicationView.of(routing, table);
+        var view = ReplicationView.of(routing, table, request.client.isExternal);
         if (view.master() == null) {
             throw new RedisException("NOQUORUM no voter of the table '" + table + "' can be reached");
         }
@@ -134,7 +145,7 @@ final class Sentinel {
     private static Stream<Member> others(Request request, RoutingTable routing) {
         return routing.topology().getNodesList().stream()
                 .filter(node -> !node.getId().equals(self(request)))
-                .flatMap(node -> ClusterView.member(node).stream());
+                .flatMap(node -> ClusterView.member(node, request.client.isExternal).stream());
     }
 
     private static Map<String, String> instance(String name, Member member, String flags) {
@@ -148,7 +159,7 @@ final class Sentinel {
     }
 
     private static Map<String, String> master(Request request, RoutingTable routing, String name) {
-        var view = ReplicationView.of(routing, tableOf(name));
+        var view = ReplicationView.of(routing, tableOf(name), request.client.isExternal);
         long others = others(request, routing).count();
         var fields = instance(name, view.master(), routing.isCutOff() ? "s_down,master" : "master");
         fields.put("role-reported", "master");

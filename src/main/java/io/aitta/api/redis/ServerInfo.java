@@ -93,6 +93,8 @@ final class ServerInfo {
         server.put("redis_mode", ReplicationView.of(request).mode());
         server.put("server_name", "aitta");
         server.put("aitta_node", request.services.node().self().value());
+        server.put(
+                "aitta_cluster_id", request.services.node().topology().current().getClusterId());
         server.put("os", System.getProperty("os.name"));
         server.put("arch_bits", 64);
         server.put("process_id", ProcessHandle.current().pid());

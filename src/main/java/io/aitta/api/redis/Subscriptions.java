@@ -16,6 +16,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -107,6 +108,11 @@ final class Subscriptions {
 
     /** Returns the number of receivers. */
     int deliver(String table, Publication message) {
+        return deliver(table, message, client -> true);
+    }
+
+    /** Delivers a message only to those subscribers that are in {@code audience}, and returns their number. */
+    int deliver(String table, Publication message, Predicate<Client> audience) {
         var receivers = toChannel(table, message);
         if (!message.getSharded()) {
             byte[] channel = message.getChannel().toByteArray();
@@ -116,6 +122,7 @@ final class Subscriptions {
                 }
             }
         }
+        receivers.removeIf(subscription -> !audience.test(subscription.client));
         receivers.forEach(subscription -> subscription.deliver(message));
         return receivers.size();
     }

@@ -6,6 +6,7 @@ import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
+import io.aitta.proto.v1.ExternalEndpoints;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeLoad;
 import io.aitta.proto.v1.NodeState;
@@ -275,6 +276,7 @@ final class TopologyReport {
                 + line("clients", node.getGrpcEndpoint())
                 + line("nodes", node.getClusterEndpoint())
                 + line("http", node.getHttpEndpoint())
+                + (node.hasExternal() ? line("external", external(node.getExternal())) : "")
                 + line(
                         "replicas",
                         node.getPrimaries() + " primaries, " + node.getSecondaries() + " secondaries, "
@@ -294,5 +296,11 @@ final class TopologyReport {
 
     private static String line(String name, String value) {
         return String.format(Locale.ROOT, "%-9s %s%n", name, orDash(value));
+    }
+
+    private static String external(ExternalEndpoints endpoints) {
+        String redis = endpoints.getRedisEndpoint();
+        return "gRPC " + endpoints.getGrpcEndpoint() + ", HTTP " + endpoints.getHttpEndpoint()
+                + (redis.isEmpty() ? "" : ", Redis " + redis);
     }
 }

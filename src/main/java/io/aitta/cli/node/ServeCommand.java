@@ -89,6 +89,31 @@ public final class ServeCommand implements Callable<Integer> {
     private Integer redisPort;
 
     @Option(
+            names = "--external-host",
+            paramLabel = "H",
+            description =
+                    "The name or address by which clients outside the nodes' network reach this one, such as through published ports (default: none).")
+    private String externalHost;
+
+    @Option(
+            names = "--external-grpc-port",
+            paramLabel = "PORT",
+            description = "The gRPC port at --external-host (default: --grpc-port).")
+    private Integer externalGrpcPort;
+
+    @Option(
+            names = "--external-http-port",
+            paramLabel = "PORT",
+            description = "The HTTP port at --external-host (default: --http-port).")
+    private Integer externalHttpPort;
+
+    @Option(
+            names = "--external-redis-port",
+            paramLabel = "PORT",
+            description = "The Redis port at --external-host (default: --redis-port).")
+    private Integer externalRedisPort;
+
+    @Option(
             names = "--seeds",
             paramLabel = "H:P,..",
             split = ",",
@@ -162,6 +187,10 @@ public final class ServeCommand implements Callable<Integer> {
         flags.put("--replication-port", port("--replication-port", replicationPort));
         flags.put("--http-port", port("--http-port", httpPort));
         flags.put("--redis-port", port("--redis-port", redisPort));
+        flags.put("--external-host", externalHost);
+        flags.put("--external-grpc-port", externalGrpcPort);
+        flags.put("--external-http-port", externalHttpPort);
+        flags.put("--external-redis-port", externalRedisPort);
         flags.put(
                 "--seeds",
                 seeds.isEmpty() ? null : seeds.stream().map(String::strip).toList());

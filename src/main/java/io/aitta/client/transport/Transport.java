@@ -3,6 +3,8 @@ package io.aitta.client.transport;
 import com.google.protobuf.Empty;
 import io.aitta.client.AittaException;
 import io.aitta.client.Endpoint;
+import io.aitta.proto.v1.AdminGrpc;
+import io.aitta.proto.v1.GetTopologyRequest;
 import io.grpc.Attributes;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -42,6 +44,7 @@ public final class Transport implements AutoCloseable {
     private static final long SWEEP_MILLIS = 20;
 
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
 
     /**
      * The standard health check, which needs no token. Only the arrival of a response matters, so it is not decoded.
@@ -105,6 +108,17 @@ public final class Transport implements AutoCloseable {
     public CompletionStage<Boolean> ping(Endpoint node) {
         return callAlone(node, HEALTH_CHECK, Empty.getDefaultInstance(), PING_TIMEOUT, false)
                 .handle((response, failure) -> failure == null || failure instanceof AittaException.Rejected);
+    }
+
+    /** Asks a node for the id of its cluster; empty if it does not tell within two seconds. Does not block, and never fails. */
+    public CompletionStage<String> clusterIdAt(Endpoint node) {
+        return callAlone(
+                        node,
+                        AdminGrpc.getGetTopologyMethod(),
+                        GetTopologyRequest.getDefaultInstance(),
+                        PROBE_TIMEOUT,
+                        false)
+                .handle((topology, failure) -> failure == null ? topology.getClusterId() : "");
     }
 
     private <Q, R> CompletionStage<R> callAlone(

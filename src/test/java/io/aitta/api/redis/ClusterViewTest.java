@@ -13,7 +13,7 @@ class ClusterViewTest {
         var topology = FakeTopology.uneven();
         var routing = new RoutingTable(topology);
 
-        assertThat(new ClusterView(topology, routing, "t").ranges())
+        assertThat(new ClusterView(topology, routing, "t", false).ranges())
                 .extracting(range -> range.first() + "-" + range.last() + " "
                         + range.master().id())
                 .containsExactly("0-999 n2", "1000-16383 n1");

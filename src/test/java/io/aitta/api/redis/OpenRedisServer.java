@@ -21,6 +21,7 @@ import io.aitta.proto.v1.Topology;
 import io.aitta.security.PortSecurity;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Props;
@@ -49,12 +50,16 @@ final class OpenRedisServer implements AutoCloseable {
     }
 
     OpenRedisServer(Topology first, PortSecurity protection, int connections, Duration authenticationTimeout) {
+        this(first, protection, new RedisSettings(true, 0, connections, OptionalInt.empty()), authenticationTimeout);
+    }
+
+    OpenRedisServer(Topology first, PortSecurity protection, RedisSettings settings, Duration authenticationTimeout) {
         topology.publish(first);
         partitions.logs = changes;
         server = RedisServer.open(
                         system,
                         "127.0.0.1",
-                        new RedisSettings(true, 0, connections),
+                        settings,
                         protection,
                         new RedisServer.NodeServices(
                                 new NodeId("n1"),

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.FakeTopology;
 import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
+import io.aitta.config.RedisSettings;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -20,6 +21,9 @@ import io.aitta.proto.v1.Topology;
 import io.aitta.security.PortSecurity;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -28,6 +32,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
@@ -487,6 +492,68 @@ class RedisServerTest {
             assertThat(redis.call("ROLE")).asList().startsWith("slave", "10.0.0.2", 7403L);
             assertThat(redis.call("SET", "a", "1")).isEqualTo("OK");
         }
+    }
+
+    @Test
+    void withOnePortAllClientsAreToldTheExternalAddresses() {
+        open.topology.publish(withExternalPorts(4, "n2"));
+        assertIsToldOnly(client, "gateway", "7002", "10.0.0.");
+    }
+
+    @Test
+    void withAnExternalListenerClientsAreToldTheAddressesOfThePortThatTheyCameThrough() throws Exception {
+        int port;
+        try (var free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            port = free.getLocalPort();
+        }
+        var settings = new RedisSettings(true, 0, 10, OptionalInt.of(port));
+        try (var node = new OpenRedisServer(
+                        withExternalPorts(4, "n2"), PortSecurity.NONE, settings, Duration.ofMinutes(2));
+                var inside = node.client();
+                var outside = new RespClient(new InetSocketAddress("127.0.0.1", port))) {
+            assertIsToldOnly(inside, "10.0.0.2", "7403", "gateway");
+            assertIsToldOnly(outside, "gateway", "7002", "10.0.0.");
+            inside.call("SUBSCRIBE", "+switch-master");
+            outside.call("SUBSCRIBE", "+switch-master");
+            node.topology.publish(withExternalPorts(5, "n1"));
+            for (String name : List.of("default", "mymaster")) {
+                assertThat(inside.reply()).asList().endsWith(name + " 10.0.0.2 7403 10.0.0.1 7403");
+                assertThat(outside.reply()).asList().endsWith(name + " gateway 7002 gateway 7001");
+            }
+        }
+    }
+
+    /** Checks all replies with the address of n2, which is the primary. */
+    private static void assertIsToldOnly(RespClient redis, String host, String port, String never) {
+        for (String command : List.of(
+                "SENTINEL get-master-addr-by-name mymaster",
+                "SENTINEL master mymaster",
+                "SENTINEL masters",
+                "SENTINEL replicas mymaster",
+                "SENTINEL sentinels mymaster",
+                "ROLE",
+                "INFO replication",
+                "CLUSTER SLOTS",
+                "CLUSTER SHARDS",
+                "CLUSTER NODES")) {
+            assertThat(redis.call(command.split(" ")))
+                    .as(command)
+                    .asString()
+                    .contains(host, port)
+                    .doesNotContain(never);
+        }
+        assertThat(redis.call("SET", "a", "1")).isEqualTo("-MOVED 15495 " + host + ":" + port);
+    }
+
+    /** Node nK has the external address gateway:700K. */
+    private static Topology withExternalPorts(long epoch, String primary) {
+        var options = TableOptions.newBuilder()
+                .setRedisMode(RedisMode.REDIS_MODE_CLUSTER)
+                .build();
+        var topology = withRedisPorts(FakeTopology.of(epoch, "default", 1, options), primary).toBuilder();
+        topology.getNodesBuilderList().forEach(node -> node.getExternalBuilder()
+                .setRedisEndpoint("gateway:700" + node.getId().substring(1)));
+        return topology.build();
     }
 
     @ParameterizedTest

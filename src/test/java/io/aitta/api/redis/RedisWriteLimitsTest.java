@@ -23,6 +23,7 @@ import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -97,7 +98,7 @@ class RedisWriteLimitsTest {
         var server = RedisServer.open(
                         open.system,
                         "127.0.0.1",
-                        new RedisSettings(true, 0, 8),
+                        new RedisSettings(true, 0, 8, OptionalInt.empty()),
                         PortSecurity.NONE,
                         new RedisServer.NodeServices(
                                 new NodeId("n1"),

@@ -1,0 +1,135 @@
+package io.aitta.client;
+
+import io.aitta.proto.v1.Node;
+import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.Topology;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+
+/**
+ * Decides which of the nodes' advertised addresses this client can use: the internal ones, the external ones, or none.
+ *
+ * <p>If a configured endpoint is among them, that settles it. Otherwise the client has come through a load balancer, an
+ * alias or a forwarded port. The addresses may then lead nowhere, or to another cluster, as 127.0.0.1:7400 does at the
+ * other end of a tunnel. So they are probed in the background, and used only after one has responded with this
+ * cluster's id. Thread-safe.
+ */
+final class AddressChoice {
+    enum Addresses {
+        /** Only the configured endpoints are used. */
+        NONE,
+        INTERNAL,
+        EXTERNAL;
+
+        /** A node without an external address has the same one for all clients. */
+        Optional<Endpoint> of(Node node) {
+            String text = this == EXTERNAL && node.hasExternal()
+                    ? node.getExternal().getGrpcEndpoint()
+                    : node.getGrpcEndpoint();
+            return this == NONE || text.isEmpty() ? Optional.empty() : Optional.of(Endpoint.parse(text));
+        }
+    }
+
+    private static final int PROBED_NODES = 3;
+    private static final long FIRST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    private final List<Endpoint> given;
+    private final LongSupplier nanos;
+    private final Function<Endpoint, CompletionStage<String>> clusterIdAt;
+
+    private volatile Addresses chosen = Addresses.NONE;
+
+    // Guarded by this.
+    private boolean isProbing;
+    private long nextProbeNanos;
+    private long pauseNanos = FIRST_PAUSE_NANOS;
+
+    /** @param clusterIdAt gives an empty id if no node responds at an endpoint; must not block or fail */
+    AddressChoice(List<Endpoint> given, LongSupplier nanos, Function<Endpoint, CompletionStage<String>> clusterIdAt) {
+        this.given = given;
+        this.nanos = nanos;
+        this.clusterIdAt = clusterIdAt;
+        this.nextProbeNanos = nanos.getAsLong();
+    }
+
+    /** The addresses to use with this topology. An earlier choice holds if the configured nodes have left it. */
+    Addresses in(Topology topology) {
+        if (isGiven(Addresses.EXTERNAL, nodes(topology, Addresses.EXTERNAL))) {
+            chosen = Addresses.EXTERNAL;
+        } else if (isGiven(Addresses.INTERNAL, topology.getNodesList())) {
+            chosen = Addresses.INTERNAL;
+        }
+        return chosen;
+    }
+
+    private boolean isGiven(Addresses addresses, List<Node> nodes) {
+        return nodes.stream().flatMap(node -> addresses.of(node).stream()).anyMatch(given::contains);
+    }
+
+    private static List<Node> nodes(Topology topology, Addresses with) {
+        return topology.getNodesList().stream()
+                .filter(node -> with != Addresses.EXTERNAL || node.hasExternal())
+                .toList();
+    }
+
+    /**
+     * Probes the internal addresses and then the external ones, unless a choice was made or the last probe was recent.
+     * Does not block.
+     *
+     * @param onChosen runs if a probe succeeds
+     */
+    void probeIfDue(Topology topology, Runnable onChosen) {
+        if (chosen != Addresses.NONE || topology.getNodesCount() == 0 || !beginProbe()) {
+            return;
+        }
+        probe(topology, Addresses.INTERNAL)
+                .thenCompose(found -> found == Addresses.NONE
+                        ? probe(topology, Addresses.EXTERNAL)
+                        : CompletableFuture.completedFuture(found))
+                .thenAccept(found -> {
+                    if (found != Addresses.NONE) {
+                        chosen = found;
+                        onChosen.run();
+                    }
+                    endProbe();
+                });
+    }
+
+    private synchronized boolean beginProbe() {
+        boolean isDue = !isProbing && nanos.getAsLong() - nextProbeNanos >= 0;
+        isProbing |= isDue;
+        return isDue;
+    }
+
+    private synchronized void endProbe() {
+        isProbing = false;
+        nextProbeNanos = nanos.getAsLong() + pauseNanos;
+        pauseNanos = Math.min(2 * pauseNanos, MAX_PAUSE_NANOS);
+    }
+
+    /** Completes with {@code addresses} as soon as one of them leads to this cluster, or else with NONE. */
+    private CompletableFuture<Addresses> probe(Topology topology, Addresses addresses) {
+        var found = new CompletableFuture<Addresses>();
+        var probes = nodes(topology, addresses).stream()
+                .filter(node -> node.getState() == NodeState.NODE_STATE_UP)
+                .flatMap(node -> addresses.of(node).stream())
+                .limit(PROBED_NODES)
+                .map(endpoint -> clusterIdAt
+                        .apply(endpoint)
+                        .thenAccept(id -> {
+                            if (!id.isEmpty() && id.equals(topology.getClusterId())) {
+                                found.complete(addresses);
+                            }
+                        })
+                        .toCompletableFuture())
+                .toArray(CompletableFuture<?>[]::new);
+        CompletableFuture.allOf(probes).thenRun(() -> found.complete(Addresses.NONE));
+        return found;
+    }
+}

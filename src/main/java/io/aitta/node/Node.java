@@ -386,6 +386,11 @@ final class Node implements AutoCloseable {
 
     /** Opens the gRPC, Redis and HTTP ports. */
     private Servers openPorts(Security security, RoutingParts parts, ReplicaServices services) {
+        opened(view.subscribe(topology -> {
+            if (topology.epoch().value() > 0) {
+                security.replaceUsers(topology.users());
+            }
+        }));
         var router = parts.router();
         var messages = parts.messages();
         var admission = services.admission();
@@ -395,6 +400,7 @@ final class Node implements AutoCloseable {
                         view,
                         messages,
                         monitor,
+                        security.protection().access(),
                         agents,
                         slowThreshold,
                         router,

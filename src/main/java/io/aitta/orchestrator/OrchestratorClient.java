@@ -47,6 +47,7 @@ public final class OrchestratorClient {
     private static final Duration RETRY_INTERVAL = Duration.ofSeconds(1);
 
     private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(1);
+    private static final long STATUS_RETRY_MILLIS = 25;
 
     private final ActorSystem<?> system;
     private final ActorRef<OrchestratorMessage> orchestrator;
@@ -116,10 +117,33 @@ public final class OrchestratorClient {
 
     /**
      * What is planned; {@link OrchestratorReply.Status#UNKNOWN} if the orchestrator does not respond within a second.
+     * Planning follows a change with a delay, so this waits up to a second for a plan of this node's current epoch, and
+     * until this node knows the epoch of the plan, in which moves that are no longer planned have begun.
      */
     public CompletionStage<OrchestratorReply.Status> status() {
+        return status(STATUS_TIMEOUT);
+    }
+
+    CompletionStage<OrchestratorReply.Status> status(Duration timeout) {
+        return statusOf(view.current().epoch().value(), timeout, System.nanoTime() + timeout.toNanos());
+    }
+
+    private CompletionStage<OrchestratorReply.Status> statusOf(long epoch, Duration timeout, long deadlineNanos) {
+        return askStatus(timeout).thenCompose(status -> {
+            boolean isCurrent = status.epoch() >= epoch
+                    && status.epoch() <= view.current().epoch().value();
+            if (isCurrent || status.movesPlanned().isEmpty() || millisTo(deadlineNanos) <= 0) {
+                return CompletableFuture.completedFuture(status);
+            }
+            var later = CompletableFuture.delayedExecutor(STATUS_RETRY_MILLIS, TimeUnit.MILLISECONDS);
+            return CompletableFuture.supplyAsync(() -> statusOf(epoch, timeout, deadlineNanos), later)
+                    .thenCompose(again -> again);
+        });
+    }
+
+    private CompletionStage<OrchestratorReply.Status> askStatus(Duration timeout) {
         CompletionStage<OrchestratorReply> reply =
-                AskPattern.ask(orchestrator, OrchestratorMessage.AskStatus::new, STATUS_TIMEOUT, system.scheduler());
+                AskPattern.ask(orchestrator, OrchestratorMessage.AskStatus::new, timeout, system.scheduler());
         return reply.handle((response, failure) ->
                 response instanceof OrchestratorReply.Status status ? status : OrchestratorReply.Status.UNKNOWN);
     }

@@ -44,10 +44,11 @@ public sealed interface OrchestratorReply extends CborMessage {
     record Unknown(String message) implements OrchestratorReply {}
 
     /**
+     * @param epoch of the topology that the plan was made for. A later one may need moves that it does not have
      * @param movesPlanned the number of planned moves that have not started; empty before the first plan
      * @param shortages the moves that are not planned for lack of disk space
      */
-    record Status(OptionalInt movesPlanned, List<SpaceShortage> shortages) implements OrchestratorReply {
-        public static final Status UNKNOWN = new Status(OptionalInt.empty(), List.of());
+    record Status(long epoch, OptionalInt movesPlanned, List<SpaceShortage> shortages) implements OrchestratorReply {
+        public static final Status UNKNOWN = new Status(0, OptionalInt.empty(), List.of());
     }
 }

@@ -93,6 +93,9 @@ final class ReconcilerLoop {
     private final Map<Class<?>, TopologyCommand> waiting = new LinkedHashMap<>();
     // Null before the first decision.
     private Reconciler.Actions last;
+    // The epochs of the topologies that the last decision and the running one are about.
+    private long lastEpoch;
+    private long decidingEpoch;
     // Null before the first decision.
     private Measurement measurement;
     private boolean isNews = true;
@@ -115,7 +118,7 @@ final class ReconcilerLoop {
     OrchestratorReply.Status status() {
         return last == null
                 ? OrchestratorReply.Status.UNKNOWN
-                : new OrchestratorReply.Status(OptionalInt.of(last.planned()), last.shortages());
+                : new OrchestratorReply.Status(lastEpoch, OptionalInt.of(last.planned()), last.shortages());
     }
 
     void topologyChanged(Topology now) {
@@ -205,6 +208,7 @@ final class ReconcilerLoop {
         isNews = false;
         isDeciding = true;
         begunNanos = now;
+        decidingEpoch = topology.epoch().value();
         var up = new HashSet<>(shared.health.up());
         up.removeIf(shared.health::hasHungDisk);
         var unhealthy = new HashSet<>(up);
@@ -248,6 +252,7 @@ final class ReconcilerLoop {
         // Limit planning to half of a thread's time, even if plans are large or the topology changes often.
         notBeforeNanos = now + (now - begunNanos);
         last = reconciled.actions();
+        lastEpoch = decidingEpoch;
         reports.keySet().retainAll(last.watch());
         unreported.retainAll(last.watch());
         write(last.writes());

@@ -2,7 +2,9 @@ package io.aitta.security;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
+import com.google.protobuf.UnknownFieldSet;
 import io.aitta.common.HostPort;
+import io.aitta.common.UserSyntax;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
@@ -49,12 +51,14 @@ public final class AuditLog {
                 .orElse("-");
     }
 
-    /** Returns an administrative request as one line of text. Such requests have no keys or values. */
+    /** Returns an administrative request as one line of text, without hashes. Such requests have no keys or values. */
     public static String text(Message request) {
-        return TextFormat.printer()
-                .printToString(request)
-                .replaceAll("\\s+", " ")
-                .strip();
+        var shown = request.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance());
+        var hash = request.getDescriptorForType().findFieldByName("token_hash");
+        if (hash != null) {
+            shown.setField(hash, "(redacted)");
+        }
+        return TextFormat.printer().printToString(shown).replaceAll("\\s+", " ").strip();
     }
 
     /**
@@ -84,8 +88,9 @@ public final class AuditLog {
         }
     }
 
-    /** Truncates a string, and replaces line breaks and other special characters. */
-    private static String plain(String text) {
+    /** Truncates a string, and replaces tokens, line breaks and other special characters. */
+    private static String plain(String original) {
+        String text = UserSyntax.withoutTokens(original);
         String cut = text.length() <= MAX_DETAIL ? text : text.substring(0, MAX_DETAIL) + "...";
         return cut.replaceAll("[^\\x20-\\x7e]", "?").replace('"', '\'');
     }

@@ -1,6 +1,6 @@
 package io.aitta.security;
 
-import java.util.regex.Pattern;
+import io.aitta.common.UserSyntax;
 
 /**
  * A role for some tables.
@@ -9,13 +9,9 @@ import java.util.regex.Pattern;
  */
 public record Grant(Role role, String tables) {
     static final String ALL = "*";
-    private static final Pattern TABLES = Pattern.compile("[A-Za-z0-9_.-]{1,64}\\*?|\\*");
 
     public Grant {
-        if (!TABLES.matcher(tables).matches()) {
-            throw new IllegalArgumentException("'" + tables
-                    + "' is not a table pattern; expected a table name, a prefix followed by '*', or '*' alone");
-        }
+        UserSyntax.checkTables(tables);
     }
 
     /** @param table a name, or {@link #ALL}, which only a grant for all tables covers */

@@ -1,17 +1,22 @@
 package io.aitta.security;
 
+import java.time.Duration;
+
 /**
  * The caller of a connection or stream. Check its permissions again for every request, because a token may be revoked
  * while a stream is open. Thread-safe. The {@code require} methods throw {@link AccessDenied} if the check fails.
  */
 public interface Principal {
+    /** How often the ports check the callers of idle connections and streams, to end those of revoked tokens. */
+    Duration RECHECK_INTERVAL = Duration.ofSeconds(1);
+
     /** The name of the caller, for the audit log. Stored scripts belong to it. */
     String name();
 
     /** Checks that the token is still valid. */
     void requireKnown();
 
-    /** Checks that the caller has a role for a table. */
+    /** Checks that the caller has a role for a table. A system table needs the role admin for all tables. */
     void require(Role role, String table);
 
     /** Checks that the caller has a role for all tables. */
@@ -19,6 +24,11 @@ public interface Principal {
 
     /** Checks that the caller may store and run scripts. */
     void requireScripts();
+
+    /** Checks that the caller may see the settings, partitions and statistics of a table, as opposed to its keys. */
+    default void requireDescribe(String table) {
+        require(Role.READ_ONLY, table.startsWith("_") ? Grant.ALL : table);
+    }
 
     /** Whether the caller has a role for a table. */
     default boolean has(Role role, String table) {

@@ -3,6 +3,7 @@ package io.aitta.security;
 import io.aitta.config.ConfigException;
 import io.aitta.config.Settings;
 import io.aitta.proto.v1.CertificateExpiry;
+import io.aitta.proto.v1.User;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,6 +36,7 @@ public final class Security implements AutoCloseable {
     private final ScheduledExecutorService timer;
 
     private final boolean insecure;
+    private boolean ignoresUsers;
 
     private Security(SecuritySettings settings) {
         insecure = settings.insecure();
@@ -88,8 +90,21 @@ public final class Security implements AutoCloseable {
         return insecure;
     }
 
+    /** Takes the users of a new topology. Until the first call, only the token file counts. Never blocks for long. */
+    public synchronized void replaceUsers(List<User> users) {
+        if (protection.access() instanceof TokenAuthorizer access) {
+            access.replaceUsers(users);
+            return;
+        }
+        if (!users.isEmpty() && !ignoresUsers) {
+            log.warn("The cluster has users, but this node lets anybody do anything, because it has no token file."
+                    + " Set aitta.security.token-file, and restart it");
+        }
+        ignoresUsers = !users.isEmpty();
+    }
+
     private TokenAuthorizer tokens(Path file) {
-        var access = new TokenAuthorizer(TokenFile.read(file));
+        var access = new TokenAuthorizer(TokenFile.read(file), false, System::currentTimeMillis);
         watched.add(new Watched("the tokens", List.of(file), () -> access.replace(TokenFile.read(file))));
         return access;
     }

@@ -1,24 +1,81 @@
 package io.aitta.security;
 
+import io.aitta.common.Names;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.OldToken;
+import io.aitta.proto.v1.User;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 
 /**
- * Accepts the tokens in a token file. The file can be replaced at any time, and the new one also applies to open
- * connections.
+ * Accepts the tokens of a token file and those of the cluster's users. Both can be replaced at any time, which also applies
+ * to open connections. The file comes first, so that no change of the cluster can lock out its administrator.
+ *
+ * <p>Tokens are looked up by their SHA-256. So the time of a lookup can tell something about a hash, but nothing about a
+ * token.
  */
 public final class TokenAuthorizer implements Authorizer {
     private static final String BEARER = "Bearer ";
 
-    private volatile TokenFile tokens;
-
-    public TokenAuthorizer(TokenFile tokens) {
-        this.tokens = tokens;
+    /**
+     * @param byHash the tokens of {@code users}
+     * @param knowsUsers false until the node has a topology
+     */
+    private record Accepted(TokenFile file, List<User> users, Map<String, TokenEntry> byHash, boolean knowsUsers) {
+        Optional<TokenEntry> holderOf(String hash) {
+            return file.holderOf(hash).or(() -> Optional.ofNullable(byHash.get(hash)));
+        }
     }
 
-    /** Replaces all tokens. */
-    public void replace(TokenFile tokens) {
-        this.tokens = tokens;
+    private final LongSupplier wallMillis;
+    private volatile Accepted accepted;
+
+    /** Starts with a cluster that has no users. */
+    public TokenAuthorizer(TokenFile tokens) {
+        this(tokens, true, System::currentTimeMillis);
+    }
+
+    /** @param knowsUsers false: until {@link #replaceUsers}, tokens that are not in the file get a temporary error */
+    TokenAuthorizer(TokenFile tokens, boolean knowsUsers, LongSupplier wallMillis) {
+        this.accepted = new Accepted(tokens, List.of(), Map.of(), knowsUsers);
+        this.wallMillis = wallMillis;
+    }
+
+    /** Replaces the tokens of the file. */
+    public synchronized void replace(TokenFile tokens) {
+        accepted = new Accepted(tokens, accepted.users(), accepted.byHash(), accepted.knowsUsers());
+    }
+
+    /** Replaces the users of the cluster. Cheap if they are the same as before. */
+    public synchronized void replaceUsers(List<User> users) {
+        if (accepted.knowsUsers() && accepted.users().equals(users)) {
+            return;
+        }
+        var byHash = new HashMap<String, TokenEntry>();
+        for (User user : users) {
+            var grants = user.getGrantsList().stream()
+                    .flatMap(grant -> TokenFile.grants(grant).stream())
+                    .toList();
+            var entry = new TokenEntry(user.getName(), grants, !user.getNoScripts(), TokenEntry.NEVER);
+            byHash.put(user.getTokenHash(), entry);
+            for (OldToken old : user.getOldTokensList()) {
+                byHash.put(old.getTokenHash(), entry.expiringAt(old.getExpiresMillis()));
+            }
+        }
+        accepted = new Accepted(accepted.file(), List.copyOf(users), byHash, true);
+    }
+
+    @Override
+    public List<User> tokenFileUsers() {
+        return accepted.file().users();
+    }
+
+    @Override
+    public List<User> clusterUsers() {
+        return accepted.users();
     }
 
     @Override
@@ -32,10 +89,18 @@ public final class TokenAuthorizer implements Authorizer {
                     ErrorReason.NO_TOKEN, "the header 'authorization' must be the word Bearer, a space and a token");
         }
         String token = authorization.substring(BEARER.length()).strip();
-        if (token.length() > Tokens.MAX_CHARACTERS) {
+        if (token.isEmpty() || token.length() > Tokens.MAX_CHARACTERS) {
             throw unknown();
         }
-        return new Known(Tokens.digest(token));
+        String hash = Tokens.hashed(token);
+        Accepted now = accepted;
+        var found = new Found(now, now.holderOf(hash));
+        if (found.holder().isEmpty() && !now.knowsUsers()) {
+            throw new AccessDenied(
+                    ErrorReason.STARTING,
+                    "this node is starting and does not know the cluster's users yet; try again, or ask another node");
+        }
+        return new Known(hash, found);
     }
 
     private static AccessDenied unknown() {
@@ -44,31 +109,39 @@ public final class TokenAuthorizer implements Authorizer {
                 "this node does not know the token; it may have been revoked, or belong to another cluster");
     }
 
-    private record Found(TokenFile in, Optional<TokenEntry> holder) {}
+    private record Found(Accepted in, Optional<TokenEntry> holder) {}
 
     private final class Known implements Principal {
-        private final byte[] digest;
+        private final String hash;
         private final String name;
         private volatile Found found;
 
-        Known(byte[] digest) {
-            this.digest = digest;
-            this.found = find(tokens);
-            this.name = holder().name();
-        }
-
-        private Found find(TokenFile file) {
-            return new Found(file, file.holderOf(digest));
+        Known(String hash, Found found) {
+            this.hash = hash;
+            this.found = found;
+            this.name = valid(found).name();
         }
 
         private TokenEntry holder() {
-            TokenFile now = tokens;
+            Accepted now = accepted;
             Found last = found;
             if (last.in() != now) {
-                last = find(now);
+                // If the token now has another name, this caller would act under the old one.
+                last = new Found(
+                        now, now.holderOf(hash).filter(holder -> holder.name().equals(name)));
                 found = last;
             }
-            return last.holder().orElseThrow(TokenAuthorizer::unknown);
+            return valid(last);
+        }
+
+        private TokenEntry valid(Found last) {
+            TokenEntry holder = last.holder().orElseThrow(TokenAuthorizer::unknown);
+            if (holder.expiresMillis() != TokenEntry.NEVER && wallMillis.getAsLong() >= holder.expiresMillis()) {
+                throw new AccessDenied(
+                        ErrorReason.UNKNOWN_TOKEN,
+                        "this token of '" + holder.name() + "' was replaced by a new one, and has expired");
+            }
+            return holder;
         }
 
         @Override
@@ -84,11 +157,14 @@ public final class TokenAuthorizer implements Authorizer {
         @Override
         public void require(Role role, String table) {
             var holder = holder();
+            // _meta has the hashes of all users, and their scripts.
+            if (table.startsWith("_") && !holder.may(Role.ADMIN, Grant.ALL)) {
+                throw denied("lacks the role 'admin' for all tables, which the system table '" + Names.shortened(table)
+                        + "' needs");
+            }
             if (!holder.may(role, table)) {
-                String where = table.equals(Grant.ALL) ? "all tables" : "the table '" + shortened(table) + "'";
-                throw new AccessDenied(
-                        ErrorReason.PERMISSION_DENIED,
-                        "the token of '" + holder.name() + "' lacks the role '" + role.word() + "' for " + where);
+                String where = table.equals(Grant.ALL) ? "all tables" : "the table '" + Names.shortened(table) + "'";
+                throw denied("lacks the role '" + role.word() + "' for " + where);
             }
         }
 
@@ -99,17 +175,13 @@ public final class TokenAuthorizer implements Authorizer {
 
         @Override
         public void requireScripts() {
-            var holder = holder();
-            if (!holder.mayUseScripts()) {
-                throw new AccessDenied(
-                        ErrorReason.PERMISSION_DENIED,
-                        "the token of '" + holder.name() + "' may not use scripts: its line in the token file has '"
-                                + TokenFile.NO_SCRIPTS + "'");
+            if (!holder().mayUseScripts()) {
+                throw denied("may not use scripts: it has '" + TokenFile.NO_SCRIPTS + "'");
             }
         }
 
-        private static String shortened(String table) {
-            return table.length() <= 64 ? table : table.substring(0, 64) + "...";
+        private AccessDenied denied(String why) {
+            return new AccessDenied(ErrorReason.PERMISSION_DENIED, "the token of '" + name + "' " + why);
         }
     }
 }

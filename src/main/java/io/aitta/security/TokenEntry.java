@@ -1,26 +1,19 @@
 package io.aitta.security;
 
-import java.security.MessageDigest;
-import java.util.Arrays;
+import io.aitta.proto.v1.User;
 import java.util.List;
-import java.util.stream.Collectors;
 
-/** One line of a token file: the holder of a token, and its permissions. Immutable. */
-public final class TokenEntry {
-    private final String name;
-    private final byte[] digest;
-    private final List<Grant> grants;
-    private final boolean mayUseScripts;
+/**
+ * What a token stands for: a user of the token file or of the cluster, and its permissions. It has no hash, so it may be
+ * logged.
+ *
+ * @param expiresMillis since 1970; {@link #NEVER} unless the token has been rotated
+ */
+record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, long expiresMillis) {
+    static final long NEVER = Long.MAX_VALUE;
 
-    TokenEntry(String name, byte[] digest, List<Grant> grants, boolean mayUseScripts) {
-        this.name = name;
-        this.digest = digest.clone();
-        this.grants = List.copyOf(grants);
-        this.mayUseScripts = mayUseScripts;
-    }
-
-    public String name() {
-        return name;
+    TokenEntry {
+        grants = List.copyOf(grants);
     }
 
     /** @param table {@link Grant#ALL}: whether a role for all tables includes {@code role} */
@@ -33,32 +26,15 @@ public final class TokenEntry {
         return false;
     }
 
-    boolean mayUseScripts() {
-        return mayUseScripts;
+    TokenEntry expiringAt(long millis) {
+        return new TokenEntry(name, grants, mayUseScripts, millis);
     }
 
-    /** @param hashed the token's hash from {@link Tokens#hashed} */
-    String line(String hashed) {
-        return name + " " + hashed + " " + grants();
-    }
-
-    private String grants() {
-        return grants.stream().map(Grant::toString).collect(Collectors.joining(" "))
-                + (mayUseScripts ? "" : " " + TokenFile.NO_SCRIPTS);
-    }
-
-    /** Compares in constant time, to prevent timing attacks. */
-    boolean has(byte[] presented) {
-        return MessageDigest.isEqual(digest, presented);
-    }
-
-    boolean hasDigestOf(TokenEntry other) {
-        return Arrays.equals(digest, other.digest);
-    }
-
-    /** Leaves out the digest, which should not appear in logs. */
-    @Override
-    public String toString() {
-        return name + " (" + grants() + ")";
+    User toUser() {
+        return User.newBuilder()
+                .setName(name)
+                .addAllGrants(grants.stream().map(Grant::toString).toList())
+                .setNoScripts(!mayUseScripts)
+                .build();
     }
 }

@@ -1,14 +1,18 @@
 package io.aitta.security;
 
+import io.aitta.common.UserSyntax;
 import io.aitta.config.ConfigException;
+import io.aitta.proto.v1.User;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
- * The tokens that a node accepts, as read from a file:
+ * The tokens that a node accepts whatever the state of its cluster, as read from a file:
  *
  * <pre>
  * # NAME    HASH            ROLE[:TABLE[,TABLE..]] .. [no-scripts]
@@ -20,17 +24,15 @@ import java.util.regex.Pattern;
  * old one is removed. Immutable.
  */
 public final class TokenFile {
-    /** The limit is needed because the token of every request is compared with all tokens. */
     static final int MAX_TOKENS = 1_000;
 
     static final String NO_SCRIPTS = "no-scripts";
 
-    private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9@._-]{0,63}");
+    /** By the hashes of their tokens, in the order of the file. */
+    private final Map<String, TokenEntry> holders;
 
-    private final List<TokenEntry> holders;
-
-    private TokenFile(List<TokenEntry> holders) {
-        this.holders = List.copyOf(holders);
+    private TokenFile(Map<String, TokenEntry> holders) {
+        this.holders = holders;
     }
 
     /**
@@ -42,16 +44,17 @@ public final class TokenFile {
     }
 
     static TokenFile parse(List<String> lines, String file) {
-        var holders = new ArrayList<TokenEntry>();
+        var holders = new LinkedHashMap<String, TokenEntry>();
         SecurityFile.forEachEntry(lines, file, line -> {
-            var holder = holder(line);
-            if (holders.stream().anyMatch(holder::hasDigestOf)) {
+            String[] words = line.split("\\s+");
+            var holder = holder(words);
+            if (holders.containsKey(words[1])) {
                 throw new IllegalArgumentException("the token of '" + holder.name() + "' is listed twice");
             }
             if (holders.size() == MAX_TOKENS) {
                 throw new IllegalArgumentException("more than " + MAX_TOKENS + " tokens");
             }
-            holders.add(holder);
+            holders.put(words[1], holder);
         });
         if (holders.isEmpty()) {
             throw new ConfigException(
@@ -60,8 +63,7 @@ public final class TokenFile {
         return new TokenFile(holders);
     }
 
-    private static TokenEntry holder(String line) {
-        String[] words = line.split("\\s+");
+    private static TokenEntry holder(String[] words) {
         var grants = new ArrayList<Grant>();
         boolean mayUseScripts = true;
         for (int i = 2; i < words.length; i++) {
@@ -74,15 +76,9 @@ public final class TokenFile {
         if (grants.isEmpty()) {
             throw new IllegalArgumentException("expected NAME HASH ROLE[:TABLE,..], as 'aitta token create' prints it");
         }
-        return new TokenEntry(named(words[0]), Tokens.digestOf(words[1]), grants, mayUseScripts);
-    }
-
-    private static String named(String name) {
-        if (!NAME.matcher(name).matches()) {
-            throw new IllegalArgumentException(
-                    "a holder's name has 1 to 64 letters, digits, '@', '.', '_' and '-', beginning with a letter or digit");
-        }
-        return name;
+        UserSyntax.checkName(words[0]);
+        UserSyntax.checkHash(words[1]);
+        return new TokenEntry(words[0], grants, mayUseScripts, TokenEntry.NEVER);
     }
 
     /**
@@ -91,11 +87,9 @@ public final class TokenFile {
      * @throws IllegalArgumentException if it is anything else
      */
     public static List<Grant> grants(String text) {
+        UserSyntax.checkGrant(text);
         int colon = text.indexOf(':');
-        String word = colon < 0 ? text : text.substring(0, colon);
-        Role role = Role.of(word)
-                .orElseThrow(() -> new IllegalArgumentException(
-                        "'" + word + "' is not a role; the roles are admin, read-write and read-only"));
+        Role role = Role.of(colon < 0 ? text : text.substring(0, colon)).orElseThrow();
         if (colon < 0) {
             return List.of(new Grant(role, Grant.ALL));
         }
@@ -117,17 +111,18 @@ public final class TokenFile {
 
     /** As {@link #line(String, String, List)}, but can withhold scripts. */
     public static String line(String name, String token, List<Grant> grants, boolean mayUseScripts) {
-        return new TokenEntry(named(name), Tokens.digest(token), grants, mayUseScripts).line(Tokens.hashed(token));
+        UserSyntax.checkName(name);
+        return name + " " + Tokens.hashed(token) + " "
+                + grants.stream().map(Grant::toString).collect(Collectors.joining(" "))
+                + (mayUseScripts ? "" : " " + NO_SCRIPTS);
     }
 
-    /** Always compares against every token, to prevent timing attacks. */
-    Optional<TokenEntry> holderOf(byte[] digest) {
-        TokenEntry found = null;
-        for (TokenEntry holder : holders) {
-            if (holder.has(digest)) {
-                found = holder;
-            }
-        }
-        return Optional.ofNullable(found);
+    Optional<TokenEntry> holderOf(String hash) {
+        return Optional.ofNullable(holders.get(hash));
+    }
+
+    /** One for each line, without its hash. */
+    List<User> users() {
+        return holders.values().stream().map(TokenEntry::toUser).toList();
     }
 }

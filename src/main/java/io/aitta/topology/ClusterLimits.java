@@ -11,6 +11,11 @@ public final class ClusterLimits {
     /** The maximum number of wanted voters and learners of all partitions. */
     public static final int MAX_REPLICAS_OF_CLUSTER = 131_072;
 
+    public static final int MAX_USERS = 1_000;
+
+    /** The maximum size of all users, encoded. A user with one short grant has about 110 bytes. */
+    public static final int MAX_BYTES_OF_USERS = 256 << 10;
+
     private ClusterLimits() {}
 
     /** Whether the cluster stays within its limits if the table, which may be a new one, is as given. */

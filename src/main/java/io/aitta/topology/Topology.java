@@ -5,10 +5,12 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.v1.User;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,6 +41,7 @@ public final class Topology {
     private final Map<String, List<PartitionInfo>> partitions;
     private final Moves moves;
     private final List<RemovedNodeRecord> removed;
+    private final List<User> users;
     private final Map<PartitionId, PartitionId> splitting = new TreeMap<>();
     // Both are created when they are first needed. If two threads do so at the same time, this does no harm.
     private volatile Map<NodeId, List<PartitionInfo>> byNode;
@@ -48,6 +51,17 @@ public final class Topology {
     public Topology(
             Epoch epoch, String clusterId, Collection<NodeInfo> nodes, Map<TableInfo, List<PartitionInfo>> tables) {
         this(epoch, clusterId, nodes, tables, Moves.NONE, List.of());
+    }
+
+    /** A topology without users. */
+    public Topology(
+            Epoch epoch,
+            String clusterId,
+            Collection<NodeInfo> nodes,
+            Map<TableInfo, List<PartitionInfo>> tables,
+            Moves moves,
+            List<RemovedNodeRecord> removed) {
+        this(epoch, clusterId, nodes, tables, moves, removed, List.of());
     }
 
     /**
@@ -62,7 +76,9 @@ public final class Topology {
             Collection<NodeInfo> nodes,
             Map<TableInfo, List<PartitionInfo>> tables,
             Moves moves,
-            List<RemovedNodeRecord> removed) {
+            List<RemovedNodeRecord> removed,
+            Collection<User> users) {
+        this.users = users.stream().sorted(Comparator.comparing(User::getName)).toList();
         this.moves = moves;
         this.removed = List.copyOf(removed);
         this.epoch = epoch;
@@ -134,6 +150,15 @@ public final class Topology {
     /** The removed nodes, the newest last. Old ones are forgotten. */
     public List<RemovedNodeRecord> removed() {
         return removed;
+    }
+
+    /** The users by name, with the hashes of their tokens. Only administrators may see them. */
+    public List<User> users() {
+        return users;
+    }
+
+    public Optional<User> user(String name) {
+        return users.stream().filter(user -> user.getName().equals(name)).findAny();
     }
 
     /** All tables, the system's own among them. */
@@ -256,6 +281,7 @@ public final class Topology {
                 && nodes.equals(that.nodes)
                 && tables.equals(that.tables)
                 && partitions.equals(that.partitions)
+                && users.equals(that.users)
                 && moves.equals(that.moves)
                 && removed.equals(that.removed);
     }

@@ -3,6 +3,7 @@ package io.aitta.topology;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.v1.User;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -22,6 +23,7 @@ public final class TopologyBuilder {
     private final List<RemovedNodeRecord> removed;
     private final Map<String, TableInfo> tables = new HashMap<>();
     private final Map<String, List<PartitionInfo>> partitions = new HashMap<>();
+    private final Map<String, User> users = new HashMap<>();
     private final Map<Long, Move> moves = new TreeMap<>();
     private final List<Move> ended;
     private long movesBegun;
@@ -31,6 +33,7 @@ public final class TopologyBuilder {
     TopologyBuilder(Topology base) {
         this.base = base;
         base.nodes().forEach(this::put);
+        base.users().forEach(this::put);
         removed = new ArrayList<>(base.removed());
         base.tables().forEach(table -> put(table, base.partitionsOf(table.name())));
         base.moves().inProgress().forEach(this::put);
@@ -82,6 +85,16 @@ public final class TopologyBuilder {
         tables.remove(table);
         partitions.remove(table);
         moves.values().removeIf(move -> move.partition().table().equals(table));
+        return this;
+    }
+
+    public TopologyBuilder put(User user) {
+        users.put(user.getName(), user);
+        return this;
+    }
+
+    public TopologyBuilder removeUser(String name) {
+        users.remove(name);
         return this;
     }
 
@@ -155,6 +168,7 @@ public final class TopologyBuilder {
                 nodes.values(),
                 withPartitions,
                 new Moves(movesBegun, List.copyOf(moves.values()), ended, balancingPaused),
-                removed.subList(Math.max(0, removed.size() - Topology.REMOVED_KEPT), removed.size()));
+                removed.subList(Math.max(0, removed.size() - Topology.REMOVED_KEPT), removed.size()),
+                users.values());
     }
 }

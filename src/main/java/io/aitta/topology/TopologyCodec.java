@@ -70,6 +70,7 @@ public final class TopologyCodec {
                 .setClusterId(topology.clusterId())
                 .addAllNodes(map(topology.nodes(), NodeInfo::record))
                 .addAllRemovedNodes(topology.removed())
+                .addAllUsers(topology.users())
                 .addAllTables(map(topology.tables(), TableInfo::record))
                 .addAllPartitions(map(topology.partitions(), PartitionInfo::record))
                 .setMovesBegun(moves.begun())
@@ -98,7 +99,8 @@ public final class TopologyCodec {
                 map(record.getNodesList(), NodeInfo::new),
                 tables,
                 moves,
-                record.getRemovedNodesList());
+                record.getRemovedNodesList(),
+                record.getUsersList());
     }
 
     private static <A, B> List<B> map(Collection<A> all, Function<A, B> function) {

@@ -7,8 +7,10 @@ import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
+import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
+import io.aitta.common.UserSyntax;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.Node;
 import io.aitta.security.TestCa;
@@ -30,6 +32,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
@@ -41,11 +44,12 @@ import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.JedisPubSub;
 import redis.clients.jedis.RedisSentinelClient;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /** A real cluster with TLS on all its ports and with tokens, set up as docs/SECURITY.md describes. */
-@Timeout(180)
+@Timeout(300)
 class SecuredIT {
     private static final String HOST = "127.0.0.1";
     private static final ByteString KEY = ByteString.copyFromUtf8("greeting");
@@ -65,14 +69,16 @@ class SecuredIT {
     @Test
     void onlyNodesAndClientsWithCredentialsAreAdmitted() throws Exception {
         Prerequisites.require(Programs.find("curl").isPresent(), "curl, for the health check of the image");
-        var ca = TestCa.byScript(dir.resolve("ca"), "n1=" + HOST, "n2=" + HOST);
+        var ca = TestCa.byScript(dir.resolve("ca"), "n1=" + HOST, "n2=" + HOST, "n3=" + HOST);
         var untrustedCa = new TestCa(dir.resolve("untrustedCa"), "s=" + HOST);
         var tokens = writeTokens(line("ops", admin, "admin"), line("reader", reader, "read-only:default"));
         var n1 = node("n1");
         var n2 = node("n2");
-        var seeds = List.of(n1.clusterAddress(), n2.clusterAddress());
+        var n3 = node("n3");
+        var seeds = List.of(n1.clusterAddress(), n2.clusterAddress(), n3.clusterAddress());
         n1.start(jvm(), seeds, settings(ca, "n1", tokens, ca));
         n2.start(jvm(), seeds, settings(ca, "n2", tokens, ca));
+        n3.start(jvm(), seeds, settings(ca, "n3", tokens, ca));
 
         try (var ops = client(ca, n1, admin);
                 var reading = client(ca, n2, reader)) {
@@ -91,6 +97,7 @@ class SecuredIT {
             assertHttp(ca, n1);
             assertRedis(ca, n1);
             assertHealthCheck(ca, untrustedCa, n1);
+            assertUsers(ca, n1, n2, n3);
 
             // The untrusted node trusts the nodes of the cluster, but they do not trust the untrusted node.
             var untrusted = node("s");
@@ -100,7 +107,7 @@ class SecuredIT {
                             .listNodes(ListNodesRequest.getDefaultInstance())
                             .getNodesList())
                     .extracting(Node::getId)
-                    .containsExactlyInAnyOrder("n1", "n2");
+                    .containsExactlyInAnyOrder("n1", "n2", "n3");
 
             writeTokens(line("ops", admin, "admin"));
             Await.until(
@@ -109,7 +116,7 @@ class SecuredIT {
                                     () -> reading.table("default").get(KEY).await())));
         }
         for (var node : nodes) {
-            assertThat(node.log()).doesNotContain(admin, reader);
+            assertThat(node.log()).doesNotContain(UserSyntax.TOKEN_PREFIX, UserSyntax.HASH_PREFIX);
         }
         // The node with the primary rejected the write, and any node may have had the primary.
         assertThat(nodes).anySatisfy(node -> assertThat(node.log())
@@ -192,6 +199,111 @@ class SecuredIT {
         }
     }
 
+    /** A user is created, changed and revoked through two nodes, and uses the third. */
+    private void assertUsers(TestCa ca, NodeProcess n1, NodeProcess n2, NodeProcess n3) throws Exception {
+        var http = HttpClient.newBuilder().sslContext(trusting(ca.authority())).build();
+        String first = user(ca, n1, "create app read-only").strip();
+        String greeting = "/tables/default/keys/greeting";
+        Await.until(
+                "n3 knows the user",
+                Cluster.READY_LIMIT,
+                () -> get(http, n3, greeting, first).statusCode() == 200);
+        assertHashesAreHidden(http, n3, first);
+
+        String second = user(ca, n2, "rotate app --overlap 1h").strip();
+        Await.until(
+                "n3 knows the new token",
+                Cluster.READY_LIMIT,
+                () -> get(http, n3, greeting, second).statusCode() == 200);
+        assertThat(user(ca, n2, "list"))
+                .containsPattern("ops +token file")
+                .containsPattern("app +cluster +yes +\\d{4}-\\S+Z +read-only");
+        try (var old = redis(ca, n3, first)) {
+            assertThat(old.aclWhoAmI()).isEqualTo("app");
+            user(ca, n1, "alter app read-write:default --end-overlap");
+            assertThat(catchThrowable(() -> old.getConnection().getOne())).hasMessageContaining("end of stream");
+        }
+        assertRevocationEndsConnections(ca, n1, n3, second);
+
+        assertThat(get(http, n3, greeting, second).statusCode()).isEqualTo(401);
+        Await.until("the audit log has the revocation", Cluster.READY_LIMIT, () -> nodes.stream()
+                .anyMatch(node -> node.log().contains("Admin/RevokeUser\" outcome=done detail=\"name: 'app'")));
+    }
+
+    /** @param token of a user who may read all tables */
+    private void assertHashesAreHidden(HttpClient http, NodeProcess node, String token) {
+        for (String path : List.of("/users", "/tables/_meta/keys/head", "/scan?table=_meta")) {
+            assertThat(get(http, node, path, token).statusCode()).as(path).isEqualTo(403);
+        }
+        assertThat(get(http, node, "/topology", token).body())
+                .contains("cluster_id")
+                .doesNotContain("sha256");
+        assertThat(get(http, node, "/topology/diff?from_epoch=1", token).body())
+                .contains("user 'app' was created")
+                .doesNotContain("sha256");
+        assertThat(get(http, node, "/users?hashes=true", admin).body()).contains(Tokens.hashed(token));
+    }
+
+    private void assertRevocationEndsConnections(TestCa ca, NodeProcess revoking, NodeProcess other, String token)
+            throws Exception {
+        var threads = Executors.newCachedThreadPool();
+        try (var blocked = redis(ca, other, token);
+                var subscribed = redis(ca, other, token);
+                var observer = redis(ca, other, admin)) {
+            assertThat(observer.aclUsers()).containsExactly("app", "ops", "reader");
+            var ends = List.of(
+                    threads.submit(() -> catchThrowable(() -> blocked.blpop(0, "nothing"))),
+                    threads.submit(() -> catchThrowable(() -> subscribed.subscribe(new JedisPubSub() {}, "news"))));
+            Await.until("both clients wait", Cluster.READY_LIMIT, () -> {
+                String clients = observer.clientList();
+                return clients.contains("flags=b") && clients.contains("flags=P");
+            });
+
+            long begun = System.nanoTime();
+            user(ca, revoking, "revoke app");
+            for (var end : ends) {
+                // The blocked command may get its error just before the connection is closed.
+                assertThat(end.get(30, TimeUnit.SECONDS)).hasMessageFindingMatch("end of stream|WRONGPASS");
+            }
+            System.out.println("From 'aitta user revoke' to closed connections on another node: "
+                    + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun) + " ms");
+            assertThat(catchThrowable(() -> blocked.getConnection().getOne()))
+                    .isInstanceOf(JedisConnectionException.class);
+            Await.until("the node has no connection of the user", Cluster.READY_LIMIT, () -> !observer.clientList()
+                    .contains("user=app"));
+        } finally {
+            threads.shutdownNow();
+        }
+    }
+
+    /** Runs {@code aitta user} as the administrator, and returns its output. */
+    private String user(TestCa ca, NodeProcess node, String words) throws Exception {
+        var token = Files.writeString(dir.resolve("admin.token"), admin);
+        var line = new ArrayList<>(List.of(
+                "--ca", ca.authority().toString(), "--token-file", token.toString(), "--timeout", "60s", "user"));
+        line.addAll(List.of(words.split(" ")));
+        var result = new Shell(HOST + ":" + node.ports().grpc()).run(line.toArray(String[]::new));
+        assertThat(result.status()).as(result.err()).isZero();
+        return result.out();
+    }
+
+    private static Jedis redis(TestCa ca, NodeProcess node, String token) throws Exception {
+        var config = DefaultJedisClientConfig.builder()
+                .ssl(true)
+                .sslSocketFactory(trusting(ca.authority()).getSocketFactory())
+                .timeoutMillis(30_000)
+                .password(token);
+        return new Jedis(HOST, node.ports().redis(), config.build());
+    }
+
+    private static HttpResponse<String> get(HttpClient http, NodeProcess node, String path, String token) {
+        var request = HttpRequest.newBuilder(
+                        URI.create("https://" + HOST + ":" + node.ports().http() + "/aitta/v1" + path))
+                .header("Authorization", "Bearer " + token)
+                .timeout(Duration.ofSeconds(30));
+        return http.sendAsync(request.build(), BodyHandlers.ofString()).join();
+    }
+
     /** Runs the health check of the Docker image, which uses TLS if it is given a certificate authority. */
     private static void assertHealthCheck(TestCa ca, TestCa untrustedCa, NodeProcess node) throws Exception {
         assertThat(healthCheck(ca, node)).isZero();
@@ -223,7 +335,7 @@ class SecuredIT {
             return client.admin()
                             .listNodes(ListNodesRequest.getDefaultInstance())
                             .getNodesCount()
-                    == 2;
+                    == 3;
         } catch (AittaException notYet) {
             return false;
         }

@@ -13,6 +13,7 @@ import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.rules.AdminRequests;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -21,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
@@ -55,6 +57,23 @@ class OrchestratorClientTest {
         view.offer(topology(2, 0));
         assertThat(created.get(5, TimeUnit.SECONDS)).isEqualTo(new Done(2, 3));
         assertThat(create(Duration.ofMillis(300)).get(5, TimeUnit.SECONDS)).isEqualTo(new Done(2, 3));
+    }
+
+    @Test
+    void theStatusWaitsForAPlanOfThisNodesEpoch() throws Exception {
+        view.offer(topology(5, 3));
+        var current = new OrchestratorReply.Status(5, OptionalInt.of(2), List.of());
+        var outdated = new OrchestratorReply.Status(4, OptionalInt.of(0), List.of());
+        var ahead = new OrchestratorReply.Status(6, OptionalInt.of(0), List.of());
+        var replies = new ArrayDeque<>(List.of(outdated, ahead, current));
+        var planner = KIT.spawn(Behaviors.<OrchestratorMessage>receiveMessage(message -> {
+            ((OrchestratorMessage.AskStatus) message).replyTo().tell(replies.remove());
+            return Behaviors.same();
+        }));
+
+        var status = new OrchestratorClient(KIT.system(), planner, null, view, null).status(Duration.ofSeconds(30));
+
+        assertThat(status.toCompletableFuture().get(40, TimeUnit.SECONDS)).isEqualTo(current);
     }
 
     /** Submits the command to create the table. The orchestrator replies at once that it is in epoch 2. */

@@ -45,10 +45,12 @@ import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes;
@@ -640,6 +642,34 @@ class OrchestratorTest {
         orchestrator.tell(new OrchestratorMessage.AskStatus(requester.getRef()));
         assertThat(requester.expectMessageClass(OrchestratorReply.Status.class).movesPlanned())
                 .hasValue(4);
+    }
+
+    @Test
+    void theStatusTellsTheEpochOfItsPlan() {
+        var mayPlan = new CompletableFuture<Void>();
+        reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> {
+            int planned = topology.epoch().value() == 1
+                    ? 0
+                    : mayPlan.thenApply(go -> 3).join();
+            return new Reconciler.Actions(List.of(), List.of(), Set.of(), planned, List.of(), Long.MAX_VALUE);
+        };
+        var orchestrator = bootstrapped();
+        Consumer<OrchestratorReply.Status> awaitStatus = expected -> requester.awaitAssert(() -> {
+            orchestrator.tell(new OrchestratorMessage.AskStatus(requester.getRef()));
+            assertThat(requester.receiveMessage()).isEqualTo(expected);
+            return null;
+        });
+        try {
+            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of()));
+            orchestrator.tell(new OrchestratorMessage.Change(
+                    AdminRequests.setNodeWeight(new NodeId("n1"), 5),
+                    new OrchestratorMessage.RequestInfo("weight", false, 60_000, requester.getRef())));
+            requester.expectMessageClass(OrchestratorReply.Done.class);
+            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of()));
+        } finally {
+            mayPlan.complete(null);
+        }
+        awaitStatus.accept(new OrchestratorReply.Status(2, OptionalInt.of(3), List.of()));
     }
 
     @Test

@@ -3,9 +3,14 @@ package io.aitta.orchestrator;
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.AlterUserRequest;
+import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.MoveCause;
+import io.aitta.proto.v1.RevokeUserRequest;
+import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
+import io.aitta.security.Tokens;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
@@ -47,7 +52,10 @@ final class RandomCommands {
 
     private TopologyCommand command() {
         return switch (random.nextInt(12)) {
-            case 0 -> new TopologyCommand.RegisterNode(newcomer());
+            case 0 ->
+                random.nextBoolean()
+                        ? new TopologyCommand.RegisterNode(newcomer())
+                        : new TopologyCommand.ByAdmin(userCommand(), up(), 3, random.nextInt(1_000));
             case 1 -> new TopologyCommand.ReportPrimaries(some(this::report));
             case 2 -> new TopologyCommand.BeginMoves(expected(), some(this::planned), random.nextInt(1_000));
             case 3 -> new TopologyCommand.ReportPromoted(some(this::preference));
@@ -111,6 +119,33 @@ final class RandomCommands {
                 random.nextBoolean()
                         ? AdminRequests.rebalance(perhaps(this::table), OptionalLong.empty())
                         : AdminRequests.pauseBalancing(random.nextBoolean());
+        };
+    }
+
+    private Message userCommand() {
+        String name = "u" + random.nextInt(2);
+        String hash = Tokens.hashed("token" + random.nextInt(9));
+        String grant = List.of("admin", "read-only:t*", "read-write:t1,t2", "?").get(random.nextInt(4));
+        return switch (random.nextInt(5)) {
+            case 0 ->
+                AlterUserRequest.newBuilder()
+                        .setName(name)
+                        .addGrants(grant)
+                        .setEndOverlap(random.nextBoolean())
+                        .build();
+            case 1 ->
+                RotateTokenRequest.newBuilder()
+                        .setName(name)
+                        .setTokenHash(hash)
+                        .setOverlapMillis(500L * random.nextInt(3))
+                        .build();
+            case 2 -> RevokeUserRequest.newBuilder().setName(name).build();
+            default ->
+                CreateUserRequest.newBuilder()
+                        .setName(name)
+                        .addGrants(grant)
+                        .setTokenHash(hash)
+                        .build();
         };
     }
 

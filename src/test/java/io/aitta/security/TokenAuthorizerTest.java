@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.OldToken;
+import io.aitta.proto.v1.User;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
@@ -54,6 +57,80 @@ class TokenAuthorizerTest {
         assertThatCode(() -> caller.require(Role.READ_ONLY, "mine")).doesNotThrowAnyException();
         assertThat(denied(() -> caller.require(Role.READ_WRITE, "mine")))
                 .startsWith(ErrorReason.PERMISSION_DENIED + ": ");
+    }
+
+    @Test
+    void changes_of_a_user_of_the_cluster_affect_open_connections() {
+        access.replaceUsers(List.of(user("ann", young, "read-write:hers").build()));
+        var caller = access.caller("Bearer " + young);
+        assertThat(caller.has(Role.READ_WRITE, "hers")).isTrue();
+
+        access.replaceUsers(
+                List.of(user("ann", young, "read-only").setNoScripts(true).build()));
+        assertThat(caller.has(Role.READ_WRITE, "hers")).isFalse();
+        assertThat(denied(caller::requireScripts)).startsWith("PERMISSION_DENIED");
+
+        access.replace(file("other " + Tokens.hashed(old) + " admin"));
+        assertThat(caller.has(Role.READ_ONLY, "any")).isTrue();
+
+        access.replaceUsers(List.of(user("bob", young, "admin").build()));
+        assertThat(denied(caller::requireKnown)).startsWith("UNKNOWN_TOKEN");
+    }
+
+    @Test
+    void an_old_token_works_until_the_end_of_its_overlap() {
+        var clock = new AtomicLong(999);
+        var timed = new TokenAuthorizer(file("root " + Tokens.hashed("root") + " admin"), true, clock::get);
+        var overlap = OldToken.newBuilder().setTokenHash(Tokens.hashed(old)).setExpiresMillis(1_000);
+        timed.replaceUsers(
+                List.of(user("ann", young, "admin").addOldTokens(overlap).build()));
+        var caller = timed.caller("Bearer " + old);
+
+        clock.set(1_000);
+
+        assertThat(denied(caller::requireKnown)).startsWith("UNKNOWN_TOKEN").contains("has expired");
+        assertThat(denied(() -> timed.caller("Bearer " + old))).startsWith("UNKNOWN_TOKEN");
+        assertThat(timed.caller("Bearer " + young).name()).isEqualTo("ann");
+    }
+
+    @Test
+    void no_user_of_the_cluster_changes_what_a_token_of_the_file_may_do() {
+        access.replaceUsers(List.of(
+                user("app", young, "admin").build(),
+                user("thief", old, "read-only").build()));
+
+        var ofFile = access.caller("Bearer " + old);
+        assertThat(ofFile.name()).isEqualTo("app");
+        assertThat(ofFile.has(Role.READ_WRITE, "mine")).isTrue();
+        assertThat(ofFile.has(Role.READ_ONLY, "other")).isFalse();
+        assertThat(access.caller("Bearer " + young).has(Role.ADMIN, "other")).isTrue();
+    }
+
+    @Test
+    void without_a_topology_the_file_works_and_other_tokens_may_be_retried() {
+        var starting = new TokenAuthorizer(file("root " + Tokens.hashed(old) + " admin"), false, () -> 0);
+
+        assertThat(starting.caller("Bearer " + old).name()).isEqualTo("root");
+        assertThat(denied(() -> starting.caller("Bearer " + young))).startsWith("STARTING");
+        starting.replaceUsers(List.of());
+        assertThat(denied(() -> starting.caller("Bearer " + young))).startsWith("UNKNOWN_TOKEN");
+    }
+
+    @Test
+    void only_an_administrator_of_all_tables_reads_the_table_with_the_hashes() {
+        for (String grant : List.of("read-only", "read-write", "admin:_meta", "admin:_*", "admin")) {
+            access.replaceUsers(List.of(user("ann", young, grant).build()));
+            assertThat(access.caller("Bearer " + young).has(Role.READ_ONLY, "_meta"))
+                    .as(grant)
+                    .isEqualTo(grant.equals("admin"));
+        }
+    }
+
+    private static User.Builder user(String name, String token, String grant) {
+        return User.newBuilder()
+                .setName(name)
+                .setTokenHash(Tokens.hashed(token))
+                .addGrants(grant);
     }
 
     private static TokenFile file(String... lines) {

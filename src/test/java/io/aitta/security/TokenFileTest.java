@@ -21,7 +21,7 @@ class TokenFileTest {
         var file = dir.resolve("tokens");
         String line = TokenFile.line("orders-app", TOKEN, TokenFile.grants("read-write:orders,orders.*"));
         Files.writeString(file, "# who may do what\n\n" + line + "\n");
-        var holder = TokenFile.read(file).holderOf(Tokens.digest(TOKEN)).orElseThrow();
+        var holder = TokenFile.read(file).holderOf(Tokens.hashed(TOKEN)).orElseThrow();
         assertThat(holder.name()).isEqualTo("orders-app");
         assertThat(holder.may(Role.READ_WRITE, "orders")).isTrue();
         assertThat(holder.may(Role.READ_ONLY, "orders.2026")).isTrue();
@@ -55,7 +55,7 @@ class TokenFileTest {
             ops HASH root      | 'root' is not a role; the roles are admin, read-write and read-only
             ops HASH admin:    | is not a table pattern
             ops HASH admin:a*b | is not a table pattern
-            o/s HASH admin     | a holder's name has
+            o/s HASH admin     | a user's name has
             ops plain admin    | the hash of a token is 'sha256:' and 64 hex digits
             """)
     void a_line_that_is_wrong_is_named(String line, String complaint) {
@@ -86,7 +86,7 @@ class TokenFileTest {
 
     private static TokenEntry one(String line) {
         return TokenFile.parse(List.of(line), "f")
-                .holderOf(Tokens.digest(TOKEN))
+                .holderOf(Tokens.hashed(TOKEN))
                 .orElseThrow();
     }
 }

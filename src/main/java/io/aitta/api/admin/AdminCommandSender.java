@@ -1,5 +1,7 @@
 package io.aitta.api.admin;
 
+import com.google.protobuf.DiscardUnknownFieldsParser;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.rpc.Code;
 import io.aitta.api.ApiException;
@@ -28,6 +30,9 @@ import java.util.function.BiFunction;
  */
 record AdminCommandSender(
         TopologyView view, BiFunction<Message, Long, CompletionStage<OrchestratorReply>> orchestrator) {
+    /** As for a body by HTTP. The cluster port would drop a much larger message without a response. */
+    private static final int MAX_COMMAND_BYTES = 64 << 10;
+
     /**
      * The reasons for which {@code _meta} rejects the write of a new topology. Clients get NO_ORCHESTRATOR instead,
      * because in other requests these reasons are about the client's own table.
@@ -60,9 +65,24 @@ record AdminCommandSender(
     }
 
     /** Calls {@link #check} first. The stage fails with {@link ApiException} unless the command succeeds. */
-    CompletionStage<OrchestratorReply.Done> send(Message command, Call call) {
+    CompletionStage<OrchestratorReply.Done> send(Message request, Call call) {
+        Message command = withoutUnknownFields(request);
+        if (command.getSerializedSize() > MAX_COMMAND_BYTES) {
+            throw ApiException.of(
+                    ErrorReason.REQUEST_TOO_LARGE,
+                    "an admin command has at most " + MAX_COMMAND_BYTES + " bytes, not " + command.getSerializedSize());
+        }
         check(command);
         return orchestrator.apply(command, call.deadlineNanos()).thenApply(response -> done(response, call));
+    }
+
+    /** This node cannot check them, and those in a table's options would be stored in the topology. */
+    private static Message withoutUnknownFields(Message request) {
+        try {
+            return DiscardUnknownFieldsParser.wrap(request.getParserForType()).parseFrom(request.toByteString());
+        } catch (InvalidProtocolBufferException impossible) {
+            throw new IllegalStateException("a message cannot be read from its own bytes", impossible);
+        }
     }
 
     /** Like {@link #send}, for a change whose response is only the new epoch. */

@@ -5,14 +5,17 @@ import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
+import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
+import io.aitta.proto.v1.ChangeUserResponse;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.CompareReplicasResponse;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateTableResponse;
+import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribeNodeResponse;
 import io.aitta.proto.v1.DescribePartitionRequest;
@@ -37,6 +40,8 @@ import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListPartitionsResponse;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
+import io.aitta.proto.v1.ListUsersRequest;
+import io.aitta.proto.v1.ListUsersResponse;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrateResponse;
 import io.aitta.proto.v1.PauseBalancingRequest;
@@ -46,6 +51,8 @@ import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
 import io.aitta.proto.v1.RemoveReplicaRequest;
+import io.aitta.proto.v1.RevokeUserRequest;
+import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
@@ -70,6 +77,7 @@ record AdminService(
         AdminCommandSender commands,
         TableService tables,
         NodeService nodes,
+        UserService users,
         ReplicaService replicas,
         TopologyService topology,
         TopologyWatch topologyWatch,
@@ -221,6 +229,31 @@ record AdminService(
     @Override
     public CompletionStage<ChangeResponse> recoverPartition(RecoverPartitionRequest request) {
         return replicas.recoverPartition(request, call);
+    }
+
+    @Override
+    public CompletionStage<ListUsersResponse> listUsers(ListUsersRequest request) {
+        return users.listUsers(request);
+    }
+
+    @Override
+    public CompletionStage<ChangeUserResponse> createUser(CreateUserRequest request) {
+        return users.change(request, request.getName(), call);
+    }
+
+    @Override
+    public CompletionStage<ChangeUserResponse> alterUser(AlterUserRequest request) {
+        return users.change(request, request.getName(), call);
+    }
+
+    @Override
+    public CompletionStage<ChangeUserResponse> rotateToken(RotateTokenRequest request) {
+        return users.change(request, request.getName(), call);
+    }
+
+    @Override
+    public CompletionStage<ChangeUserResponse> revokeUser(RevokeUserRequest request) {
+        return users.change(request, request.getName(), call);
     }
 
     @Override

@@ -13,6 +13,7 @@ import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.TopologyHistory;
+import io.aitta.security.Authorizer;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import io.aitta.topology.reconciler.SplitPolicy;
@@ -33,6 +34,7 @@ public record AdminServiceFactory(
         TopologyView view,
         TopologySource messages,
         ClusterHealth health,
+        Authorizer access,
         NodeAgentClient agents,
         Duration slowThreshold,
         PartitionAccess partitions,
@@ -58,6 +60,7 @@ public record AdminServiceFactory(
         var live = new LiveStateCollector(agents, health);
         var tables = new TableService(commands, view, messages, limits);
         var nodes = new NodeService(commands, view, messages, live);
+        var users = new UserService(commands, view, health, access);
         var replicas = new ReplicaService(commands, view, messages, live, planned);
         var topology = new TopologyService(messages, past, history);
         var topologyWatch = new TopologyWatch(messages);
@@ -65,6 +68,6 @@ public record AdminServiceFactory(
         var checks = new CheckService(view, messages, live, splits, planned);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
         return call -> new AdminService(
-                commands, tables, nodes, replicas, topology, topologyWatch, info, checks, comparison, call);
+                commands, tables, nodes, users, replicas, topology, topologyWatch, info, checks, comparison, call);
     }
 }

@@ -342,6 +342,13 @@ final class CheckRules {
                     CHECK_KIND_MOVE,
                     "",
                     cluster.planned().movesPlanned().getAsInt() + " moves are planned and wait for their turn");
+        } else if (cluster.planned().epoch() < cluster.topology().epoch().value()) {
+            about(
+                    CHECK_VERDICT_HEALTHY,
+                    CHECK_KIND_MOVE,
+                    "",
+                    "the orchestrator has not planned the moves for epoch "
+                            + cluster.topology().epoch() + " yet");
         }
     }
 

@@ -129,16 +129,25 @@ record ReplicaService(
         if (!request.getTable().isEmpty()) {
             TableService.table(messages.current(), request.getTable());
         }
+        long epoch = view.current().epoch().value();
+        // The plan comes first. A move that it no longer has is then in the topology.
+        return planned.get().thenCompose(waiting -> listMigrations(request, waiting, waiting.epoch() >= epoch, call));
+    }
+
+    private CompletionStage<ListMigrationsResponse> listMigrations(
+            ListMigrationsRequest request, OrchestratorReply.Status waiting, boolean isPlanCurrent, Call call) {
         Topology topology = view.current();
         String table = request.getTable();
         var inProgress = live.migrations(
                 topology, move -> table.isEmpty() || move.partition().table().equals(table), call.deadlineNanos());
-        return inProgress.thenCombine(planned.get(), (moves, waiting) -> {
+        return inProgress.thenApply(moves -> {
             var message = ListMigrationsResponse.newBuilder()
                     .setEpoch(topology.epoch().value())
                     .addAllMigrations(moves)
                     .setBalancingPaused(topology.moves().balancingPaused());
-            waiting.movesPlanned().ifPresent(message::setPlanned);
+            if (isPlanCurrent) {
+                waiting.movesPlanned().ifPresent(message::setPlanned);
+            }
             waiting.shortages().forEach(shortage -> message.addSpaceShortages(shortage.message()));
             if (request.getEnded()) {
                 topology.moves().ended().stream()

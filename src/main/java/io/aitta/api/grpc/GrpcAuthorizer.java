@@ -121,6 +121,20 @@ final class GrpcAuthorizer {
             return caller == null ? "" : caller.name();
         }
 
+        /** Whether the caller has a token, which may be revoked while its stream is open. */
+        boolean isRevocable() {
+            return caller != null && access != Authorizer.OPEN;
+        }
+
+        /** @throws ApiException if the caller's token has been revoked */
+        void requireKnown() {
+            try {
+                caller.requireKnown();
+            } catch (AccessDenied denied) {
+                throw rejected(caller.name(), from, permission.name(), denied);
+            }
+        }
+
         /** @throws ApiException if the caller lacks the permission for this request */
         void require(Message request) {
             require(permission, request);

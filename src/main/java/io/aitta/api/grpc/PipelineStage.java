@@ -9,6 +9,7 @@ import io.aitta.api.RequestIds;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineResponse;
+import io.aitta.security.Principal;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -28,6 +29,7 @@ import org.apache.pekko.stream.stage.AbstractOutHandler;
 import org.apache.pekko.stream.stage.AsyncCallback;
 import org.apache.pekko.stream.stage.GraphStage;
 import org.apache.pekko.stream.stage.GraphStageLogic;
+import org.apache.pekko.stream.stage.TimerGraphStageLogic;
 
 /**
  * One streaming session: it receives messages with calls, executes the calls, and sends each response as soon as it is
@@ -35,7 +37,7 @@ import org.apache.pekko.stream.stage.GraphStageLogic;
  * session reads nothing more: back-pressure for slow clients and slow partitions.
  *
  * <p>It closes when the client has closed its side and has all responses, when a message is too large or cannot be
- * decoded, or when the node stops and the calls in progress have completed. If it closes earlier or the client cancels
+ * decoded, or when the node stops or the token is revoked, and the calls in progress have completed. If it closes earlier or the client cancels
  * it, calls in progress continue, and their responses are dropped.
  */
 final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>> {
@@ -85,7 +87,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
 
     record OpenedCall(PipelineCall request, PendingCall call) {}
 
-    private final class Logic extends GraphStageLogic {
+    private final class Logic extends TimerGraphStageLogic {
         /** Responses delivered from any thread, in arrival order. */
         private final Queue<PendingCall> responded = new ConcurrentLinkedQueue<>();
         /** Whether this stage will look at {@link #responded} again without a wake-up. */
@@ -114,7 +116,8 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         /** The number of calls that were read. */
         private long read;
 
-        private boolean stopping;
+        /** The error with which the session ends once its calls have their responses; null while it continues. */
+        private ApiException ending;
         /** Set when the stream has closed, so that no response can be sent. */
         private volatile boolean ended;
 
@@ -166,7 +169,21 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                 end(rejected);
                 return;
             }
+            if (rights.isRevocable()) {
+                scheduleWithFixedDelay(this, Principal.RECHECK_INTERVAL, Principal.RECHECK_INTERVAL);
+            }
             pull(in);
+        }
+
+        @Override
+        public void onTimer(Object key) {
+            try {
+                rights.requireKnown();
+            } catch (ApiException revoked) {
+                cancelTimer(key);
+                ending = revoked;
+                proceed();
+            }
         }
 
         @Override
@@ -188,7 +205,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         }
 
         private void stop(Boolean unused) {
-            stopping = true;
+            ending = AdmissionControl.stopping();
             proceed();
         }
 
@@ -316,8 +333,8 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             if (held > 0 || rest != null) {
                 return;
             }
-            if (stopping) {
-                end(AdmissionControl.stopping());
+            if (ending != null) {
+                end(ending);
             } else if (isClosed(in)) {
                 completeStage();
             }

@@ -62,6 +62,8 @@ final class RpcPermission {
         if (role == Access.Role.ROLE_ANY_TOKEN
                 && (table == null || tableOf(request).isEmpty())) {
             caller.requireKnown();
+        } else if (role == Access.Role.ROLE_ANY_TOKEN) {
+            caller.requireDescribe(tableOf(request));
         } else if (table == null) {
             caller.requireEverywhere(needed());
         } else if (request instanceof ExecuteRequest command && RedisCalls.mayWrite(command)) {
@@ -76,7 +78,7 @@ final class RpcPermission {
 
     private Role needed() {
         return switch (role) {
-            case ROLE_ANY_TOKEN, ROLE_READ_ONLY -> Role.READ_ONLY;
+            case ROLE_READ_ONLY -> Role.READ_ONLY;
             case ROLE_READ_WRITE -> Role.READ_WRITE;
             default -> Role.ADMIN;
         };

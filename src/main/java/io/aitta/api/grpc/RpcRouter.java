@@ -307,11 +307,8 @@ final class RpcRouter {
             return Source.failed(error);
         }
         return responses
-                .map(reply -> {
-                    // The permission may have been revoked since the stream started.
-                    rights.require(message);
-                    return (Message) reply;
-                })
+                .map(Message.class::cast)
+                .via(new PermissionStage(rights, message))
                 .mapError(toApiException(call.context()))
                 .watchTermination((unused, done) -> {
                     done.whenComplete((end, failure) -> {

@@ -75,6 +75,8 @@ public final class TokenGuard implements HttpGuard {
             caller.requireEverywhere(Role.ADMIN);
         } else if (wanted.need() == RequiredPermission.WRITE_DATA) {
             caller.require(Role.READ_WRITE, wanted.table().orElseThrow());
+        } else if (wanted.table().isPresent() && wanted.need() == RequiredPermission.READ) {
+            caller.requireDescribe(wanted.table().get());
         } else if (wanted.table().isPresent()) {
             caller.require(Role.READ_ONLY, wanted.table().get());
         } else if (wanted.need() == RequiredPermission.READ_DATA) {

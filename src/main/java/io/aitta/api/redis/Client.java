@@ -73,7 +73,7 @@ final class Client {
 
     String table = DEFAULT_TABLE;
     /** Null until the client is authenticated. */
-    Principal caller;
+    volatile Principal caller;
     /** The consistency of the client's reads. */
     ReadLevel readLevel = ReadLevel.STRONG;
     /** Whether the client has sent a command that only Redis Cluster clients use. It can then follow MOVED replies. */

@@ -49,6 +49,16 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
         return name.equals("monitor");
     }
 
+    /** Whether the argument at a position may be a token or a password. MONITOR and the slow log must not show it. */
+    boolean mayBeSecret(int position) {
+        return switch (name) {
+            case "auth" -> position > 0;
+            case "acl" -> position > 1;
+            case "hello" -> position > 2;
+            default -> false;
+        };
+    }
+
     boolean usesScripts() {
         return ScriptRegistry.isEval(name) || name.equals("script");
     }

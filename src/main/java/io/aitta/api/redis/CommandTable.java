@@ -81,6 +81,7 @@ final class CommandTable {
         addAlone("select", 2, Right.ANY_TOKEN, Keys.NONE, Databases::select);
 
         // Server.
+        add("acl", -2, Right.ANY_TOKEN, Keys.NONE, AclCommands::acl);
         add("cluster", -2, Right.ANY_TOKEN, Keys.NONE, ClusterCommands::cluster);
         add("command", -1, Right.ANY_TOKEN, Keys.NONE, request -> ServerCommands.command(request, this));
         add("flushall", -1, Right.WRITE, Keys.TABLE, Databases::flushAll);

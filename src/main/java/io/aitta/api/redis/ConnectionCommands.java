@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.api.ApiException;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -10,7 +11,7 @@ import java.util.List;
 
 /** Commands that authenticate the client and set the options of its connection. */
 final class ConnectionCommands {
-    private static final String DEFAULT_USER = "default";
+    static final String DEFAULT_USER = "default";
 
     private ConnectionCommands() {}
 
@@ -31,14 +32,16 @@ final class ConnectionCommands {
     }
 
     private static void authenticate(Request request, String userAndTable, String token) {
-        int at = userAndTable.indexOf('@');
-        String user = at < 0 ? userAndTable : userAndTable.substring(0, at);
         Principal caller;
         try {
             caller = request.services.permissions().identify(request.client, token);
         } catch (AccessDenied denied) {
-            throw wrongPassword();
+            // An unknown token is WRONGPASS.
+            throw Errors.of(ApiException.of(denied));
         }
+        // A user's name may have an @, but not that of a table.
+        int at = userAndTable.equals(caller.name()) ? -1 : userAndTable.lastIndexOf('@');
+        String user = at < 0 ? userAndTable : userAndTable.substring(0, at);
         boolean isRight = user.equals(DEFAULT_USER) || user.isEmpty() || user.equals(caller.name());
         if (!isRight) {
             throw wrongPassword();

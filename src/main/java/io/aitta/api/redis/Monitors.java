@@ -61,7 +61,7 @@ final class Monitors {
                 request.client.address));
         for (int i = 0; i < request.size() && line.length() < MAX_LINE_CHARS; i++) {
             line.append(" \"");
-            if (mayBeSecret(request, i)) {
+            if (request.command.mayBeSecret(i)) {
                 line.append("(redacted)");
             } else {
                 escape(request.raw(i), line);
@@ -69,14 +69,6 @@ final class Monitors {
             line.append(line.length() < MAX_LINE_CHARS ? "\"" : "...\"");
         }
         return line.toString();
-    }
-
-    private static boolean mayBeSecret(Request request, int position) {
-        return switch (request.command.name()) {
-            case "auth" -> position > 0;
-            case "hello" -> position > 2;
-            default -> false;
-        };
     }
 
     private static void escape(byte[] bytes, StringBuilder line) {

@@ -4,6 +4,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.redis.Command.Right;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.AccessDenied;
+import io.aitta.security.Authorizer;
 import io.aitta.security.PortSecurity;
 import io.aitta.security.Principal;
 import io.aitta.security.Role;
@@ -36,6 +37,31 @@ final class Permissions {
             audit(client, "auth", denied);
             throw denied;
         }
+    }
+
+    /** Closes the connection if its token is no longer valid, as Redis does for a deleted user. For any thread. */
+    void disconnectIfRevoked(Client client) {
+        var caller = client.caller;
+        if (caller == null || client.outbox.isDisconnected()) {
+            return;
+        }
+        try {
+            caller.requireKnown();
+        } catch (AccessDenied denied) {
+            protection
+                    .audit()
+                    .rejected(
+                            caller.name(),
+                            client.address,
+                            "redis connection",
+                            denied.reason().name(),
+                            denied.getMessage());
+            client.outbox.disconnect();
+        }
+    }
+
+    Authorizer access() {
+        return protection.access();
     }
 
     /** @throws RedisException if the client has not authenticated, or lacks the permission for the command */

@@ -19,6 +19,7 @@ import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.Admin;
 import io.aitta.security.PortSecurity;
+import io.aitta.security.Principal;
 import io.aitta.security.Tls;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -61,9 +62,6 @@ public final class RedisServer {
     private static final int KEEP_ALIVE_PROBES = 3;
     /** The heap overhead of an idle connection: actors, stream stages and initial buffers. */
     private static final int CONNECTION_BYTES = 12 << 10;
-
-    /** How long a blocked client may keep waiting after its token was revoked. */
-    private static final Duration PERMISSION_INTERVAL = Duration.ofSeconds(1);
 
     private static final ByteString FULL = ByteString.fromString("-ERR max number of clients reached\r\n");
 
@@ -141,9 +139,12 @@ public final class RedisServer {
         if (!protection.isOpen()) {
             system.scheduler()
                     .scheduleWithFixedDelay(
-                            PERMISSION_INTERVAL,
-                            PERMISSION_INTERVAL,
-                            () -> Waiter.recheckPermissions(services),
+                            Principal.RECHECK_INTERVAL,
+                            Principal.RECHECK_INTERVAL,
+                            () -> {
+                                clients.all().forEach(services.permissions()::disconnectIfRevoked);
+                                Waiter.recheckPermissions(services);
+                            },
                             system.executionContext());
         }
         var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));

@@ -5,6 +5,7 @@ import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.metrics.SlowLog;
 import io.aitta.security.Role;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -22,13 +23,15 @@ final class SlowLogCommands {
     private static final int MAX_ARGUMENTS = 32;
     private static final int MAX_ARGUMENT_BYTES = 128;
 
+    private static final byte[] REDACTED = "(redacted)".getBytes(StandardCharsets.US_ASCII);
+
     private SlowLogCommands() {}
 
     static SlowLog.Command describe(Request request, String table) {
         int shown = request.size() > MAX_ARGUMENTS ? MAX_ARGUMENTS - 1 : request.size();
         var arguments = new ArrayList<ByteString>();
         for (int i = 0; i < shown; i++) {
-            byte[] whole = request.raw(i);
+            byte[] whole = request.command.mayBeSecret(i) ? REDACTED : request.raw(i);
             var start = ByteString.copyFrom(whole, 0, Math.min(whole.length, MAX_ARGUMENT_BYTES));
             arguments.add(start.concat(omitted(whole.length - start.size(), "bytes")));
         }
@@ -126,7 +129,7 @@ final class SlowLogCommands {
         };
     }
 
-    private static Reply help(String... lines) {
+    static Reply help(String... lines) {
         return Reply.array(Stream.of(lines).map(Reply::status).toList());
     }
 }

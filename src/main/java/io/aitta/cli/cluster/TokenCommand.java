@@ -19,9 +19,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "token",
         description = {
-            "Creates and hashes access tokens.",
-            "These commands need no cluster. Nodes read tokens from the file in their setting "
-                    + "aitta.security.token-file, and read it again after a change."
+            "Creates the first administrator's token, for the nodes' token file.",
+            "These commands need no cluster. The setting aitta.security.token-file names the file, and turns "
+                    + "authentication on. Create all other users with 'aitta user create'."
         },
         subcommands = {TokenCommand.CreateCommand.class, TokenCommand.HashCommand.class})
 final class TokenCommand extends CommandGroup {
@@ -30,14 +30,11 @@ final class TokenCommand extends CommandGroup {
             description = {
                 "Creates a token, and prints the line for the nodes' token file.",
                 "The token is printed only once and stored nowhere: give it to its user. The line has only "
-                        + "its hash."
+                        + "its hash.",
+                "This is for the first administrator, and for what must work before the cluster does. Create other users with 'aitta user create', which needs no file."
             },
             footerHeading = "JSON: {\"token\",\"line\"}",
-            footer = {
-                "  aitta token create alice admin",
-                "  aitta token create orders-app read-write:orders,orders.* read-only:catalog",
-                "  aitta token create reports read-only --no-scripts"
-            })
+            footer = {"  aitta token create root admin", "  aitta token create pod read-only --no-scripts"})
     static final class CreateCommand extends CliCommand {
         @Parameters(
                 index = "0",
@@ -78,7 +75,7 @@ final class TokenCommand extends CommandGroup {
     @Command(
             name = "hash",
             description = {
-                "Prints the hash of a token, for the nodes' token file.",
+                "Prints the hash of a token, for the token file or 'aitta user create --hash'.",
                 "The token is read from standard input, because other users of the machine can see command lines."
             },
             footerHeading = "JSON: {\"hash\"}",

@@ -30,6 +30,7 @@ public final class AdminRules {
     private AdminRules() {
         TableRules.addTo(this);
         NodeRules.addTo(this);
+        UserRules.addTo(this);
         MoveRules.addTo(this);
         SplitRules.addTo(this);
         PrimaryRules.addTo(this);

@@ -55,6 +55,9 @@ class CheckServiceTest {
     private TopologyView view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 3)));
     private final LiveStateCollector live = new LiveStateCollector(nodes.agents, nodes);
     private OptionalInt planned = OptionalInt.of(0);
+    /** By how many epochs the plan is behind. */
+    private int planAge;
+
     private List<SpaceShortage> shortages = List.of();
 
     @BeforeEach
@@ -115,11 +118,19 @@ class CheckServiceTest {
                     messages,
                     live,
                     SplitSettings.DEFAULT,
-                    () -> CompletableFuture.completedFuture(new OrchestratorReply.Status(planned, shortages)));
+                    () -> CompletableFuture.completedFuture(new OrchestratorReply.Status(
+                            view.current().epoch().value() - planAge, planned, shortages)));
             return Responses.done(checks.checkCluster(request, Responses.withinMillis(withinMillis)));
         } catch (Exception cannotBeClosed) {
             throw new AssertionError(cannotBeClosed);
         }
+    }
+
+    @Test
+    void a_plan_for_an_earlier_epoch_does_not_show_that_nothing_will_move() {
+        assertThat(beforeRestart()).isEmpty();
+        planAge = 1;
+        assertThat(beforeRestart()).singleElement().asString().contains("has not planned the moves for epoch");
     }
 
     @Test

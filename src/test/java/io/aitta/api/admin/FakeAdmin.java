@@ -13,6 +13,7 @@ import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.TransferPrimaryRequest;
+import io.aitta.security.Authorizer;
 import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
 import io.aitta.topology.reconciler.SplitSettings;
@@ -40,6 +41,7 @@ public final class FakeAdmin {
                         view,
                         messages,
                         nodes,
+                        Authorizer.OPEN,
                         nodes.agents,
                         Duration.ofMillis(100),
                         partitions,

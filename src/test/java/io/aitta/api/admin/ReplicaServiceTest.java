@@ -90,7 +90,8 @@ class ReplicaServiceTest {
             view,
             new TopologyMessageCache(view, nodes),
             live,
-            () -> CompletableFuture.completedFuture(new OrchestratorReply.Status(OptionalInt.of(5), List.of())));
+            () -> CompletableFuture.completedFuture(
+                    new OrchestratorReply.Status(view.current().epoch().value(), OptionalInt.of(5), List.of())));
 
     // ---- state of partitions ------------------------------------------------------------------------------------
 

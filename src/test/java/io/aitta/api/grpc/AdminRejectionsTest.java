@@ -3,15 +3,20 @@ package io.aitta.api.grpc;
 import static io.aitta.api.Rejections.rejected;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import com.google.protobuf.UnknownFieldSet;
 import io.aitta.api.ApiException;
 import io.aitta.api.OpenServer;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.AdminProto;
+import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.CompareReplicasRequest;
+import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DiffTopologyRequest;
@@ -27,13 +32,17 @@ import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveReplicaRequest;
+import io.aitta.proto.v1.RevokeUserRequest;
+import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.SplitTableRequest;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.UndrainNodeRequest;
+import io.aitta.security.Tokens;
 import io.aitta.topology.rules.AdminRequests;
 import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
@@ -58,6 +67,7 @@ class AdminRejectionsTest {
             "CheckCluster",
             "ListNodes",
             "ListTables",
+            "ListUsers",
             "DescribeTable",
             "CreateTable",
             "AlterTable",
@@ -124,6 +134,30 @@ class AdminRejectionsTest {
                         "BAD_PARTITIONS",
                         "partitions",
                         "at most 256"),
+                no(user().clearName(), "BAD_USER", "name", "1 to 64 letters"),
+                no(user().setName("default"), "BAD_USER", "name", "choose another one"),
+                no(user().clearGrants(), "BAD_USER", "grants", "at least one grant"),
+                no(user().addGrants("root"), "BAD_USER", "grants", "the roles are admin, read-write and read-only"),
+                no(user().addGrants("admin:a*b"), "BAD_USER", "grants", "not a table pattern"),
+                no(user().addGrants("admin:" + "a,".repeat(600)), "BAD_USER", "grants", "at most 1024 characters"),
+                no(user().setTokenHash(Tokens.create()), "BAD_USER", "token_hash", "'sha256:' and 64 hex digits"),
+                no(user(), "AUTHENTICATION_OFF", null, "aitta.security.token-file"),
+                no(AlterUserRequest.newBuilder().setName("app"), "BAD_USER", "grants", "nothing would change"),
+                no(
+                        AlterUserRequest.newBuilder().setName("app").addGrants("admin"),
+                        "AUTHENTICATION_OFF",
+                        null,
+                        "token file"),
+                no(RotateTokenRequest.newBuilder().setName("app"), "BAD_USER", "token_hash", "64 hex digits"),
+                no(
+                        RotateTokenRequest.newBuilder()
+                                .setName("app")
+                                .setTokenHash(Tokens.hashed("t"))
+                                .setOverlapMillis(-1),
+                        "BAD_USER",
+                        "overlap_millis",
+                        "at most 30 days"),
+                no(RevokeUserRequest.newBuilder().setName(Tokens.create()), "BAD_USER", "name", "this is a token"),
                 no(GetInfoRequest.newBuilder().setNode("n9"), "NODE_NOT_FOUND", "node", "there are: n1, n2"),
                 no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
@@ -312,6 +346,48 @@ class AdminRejectionsTest {
                 .saying("the last node");
         open.admin.response = new OrchestratorReply.Rejected(ErrorReason.PARTITION_NOT_FOUND, "no such one");
         rejected(() -> call(migrate("other", 3, "n1", "n2").build())).with(Code.NOT_FOUND, "PARTITION_NOT_FOUND");
+    }
+
+    /** The cluster port drops a message of more than 2 MiB, so such a request would time out. */
+    @Test
+    void unknown_fields_do_not_travel_to_the_orchestrator() {
+        var unknown = UnknownFieldSet.newBuilder()
+                .addField(
+                        999,
+                        UnknownFieldSet.Field.newBuilder()
+                                .addLengthDelimited(ByteString.copyFrom(new byte[1_000_000]))
+                                .build())
+                .build();
+        var options = TableOptions.newBuilder().setMaxValueBytes(7);
+        var known = AlterTableRequest.newBuilder()
+                .setName("default")
+                .setOptions(options)
+                .build();
+        open.admin.response = new OrchestratorReply.Done(3, 0);
+
+        call(known.toBuilder()
+                .setUnknownFields(unknown)
+                .setOptions(options.setUnknownFields(unknown))
+                .build());
+
+        assertThat(open.admin.submitted.get(open.admin.submitted.size() - 1).toByteArray())
+                .isEqualTo(known.toByteArray());
+    }
+
+    @Test
+    void a_command_that_is_too_large_for_the_orchestrator_is_rejected() {
+        var request = SetNodeZoneRequest.newBuilder().setNode("n1").setZone("z".repeat(70_000));
+
+        rejected(() -> call(request.build()))
+                .with(Code.RESOURCE_EXHAUSTED, "REQUEST_TOO_LARGE")
+                .saying("at most 65536 bytes");
+    }
+
+    private static CreateUserRequest.Builder user() {
+        return CreateUserRequest.newBuilder()
+                .setName("app")
+                .addGrants("read-only")
+                .setTokenHash(Tokens.hashed("t"));
     }
 
     private static MigrateRequest.Builder migrate(String table, int partition, String from, String to) {

@@ -102,6 +102,7 @@ class GrpcAuthorizerTest {
     private static final String ADMIN = Tokens.create();
     private static final String OF_ANOTHER_TABLE = Tokens.create();
     private static final String READER = Tokens.create();
+    private static final String READER_OF_ALL = Tokens.create();
     private static final String WRITER = Tokens.create();
     private static final String OWNER = Tokens.create();
     private static final String WITHOUT_SCRIPTS = Tokens.create();
@@ -125,6 +126,7 @@ class GrpcAuthorizerTest {
                 line("ops", ADMIN, "admin"),
                 line("other-admin", OF_ANOTHER_TABLE, "admin:another"),
                 line("reader", READER, "read-only:default"),
+                line("reader-of-all", READER_OF_ALL, "read-only"),
                 line("writer", WRITER, "read-write:def*"),
                 line("plain", WITHOUT_SCRIPTS, "admin") + " no-scripts",
                 line("owner", OWNER, "admin:default")));
@@ -282,6 +284,24 @@ class GrpcAuthorizerTest {
     }
 
     @Test
+    void a_reader_of_all_tables_may_describe_the_table_with_the_hashes_but_not_read_it() {
+        for (var method : methods()
+                .filter(one -> FOR_READERS_OF_THE_TABLE.contains(name(one)))
+                .toList()) {
+            var type = method.getInputType();
+            var table = type.findFieldByName(type.findFieldByName("table") == null ? "name" : "table");
+            byte[] request =
+                    about(type).toBuilder().setField(table, "_meta").build().toByteArray();
+            String response =
+                    respond(method.getService().getFullName() + "/" + method.getName(), request, READER_OF_ALL);
+
+            assertThat(response.contains("PERMISSION_DENIED"))
+                    .as(name(method))
+                    .isEqualTo(!name(method).startsWith("Admin/"));
+        }
+    }
+
+    @Test
     void reflection_needs_a_token() {
         assertThat(respond("grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", new byte[0], null))
                 .isEqualTo("UNAUTHENTICATED NO_TOKEN");
@@ -290,7 +310,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void a_stream_fails_at_its_next_response_once_the_token_is_revoked() throws Exception {
+    void idle_sessions_and_streams_end_when_their_token_is_revoked() throws Exception {
         String passing = Tokens.create();
         var mine = new TokenAuthorizer(tokens(line("passing", passing, "admin")));
         try (var server = new OpenServer(
@@ -307,11 +327,37 @@ class GrpcAuthorizerTest {
             assertThat(watch.messages.poll(20, TimeUnit.SECONDS)).isNotNull();
 
             mine.replace(tokens(line("other", Tokens.create(), "admin")));
+            assertThat(watch.status().getCode()).isEqualTo(Code.UNAUTHENTICATED);
+            assertThat(session.status().getCode()).isEqualTo(Code.UNAUTHENTICATED);
+        }
+    }
+
+    @Test
+    void a_change_of_a_token_applies_to_the_next_call_of_a_session_and_the_next_response_of_a_stream()
+            throws Exception {
+        String passing = Tokens.create();
+        var mine = new TokenAuthorizer(tokens(line("passing", passing, "admin")));
+        try (var server = new OpenServer(
+                OpenServer.GRPC,
+                OpenServer.LIMITS,
+                new PortSecurity(mine, new AuditLog(), Optional.empty(), Quotas.none()))) {
+            var session = new Client(server, "aitta.v1.Kv/Pipeline", passing);
+            var get = call(callRequests().get(0));
             session.call.sendMessage(get.toByteArray());
-            assertThat(session.nextOutcome()).isEqualTo("UNKNOWN_TOKEN");
+            assertThat(session.nextOutcome()).isEmpty();
+            var watch = new Client(server, "aitta.v1.Admin/WatchTopology", passing);
+            watch.call.sendMessage(new byte[0]);
+            watch.call.halfClose();
+            assertThat(watch.messages.poll(20, TimeUnit.SECONDS)).isNotNull();
+
+            mine.replace(tokens(line("passing", passing, "admin:another")));
+            session.call.sendMessage(get.toByteArray());
+            assertThat(session.nextOutcome()).isEqualTo("PERMISSION_DENIED");
+
+            mine.replace(tokens(line("other", Tokens.create(), "admin")));
             server.topology.publish(FakeTopology.of(4, "default", 16));
             assertThat(watch.status().getCode()).isEqualTo(Code.UNAUTHENTICATED);
-            session.call.cancel("seen enough", null);
+            assertThat(watch.messages).isEmpty();
         }
     }
 

@@ -11,6 +11,7 @@ import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.common.UserSyntax;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.AuditLog;
@@ -123,7 +124,7 @@ class HttpAuditTest {
                             "rejected: who=reader" + FROM_HERE + "action=\"http Migrate\" reason=PERMISSION_DENIED .*");
             assertThat(lines().get(2)).matches("rejected: who=-" + FROM_HERE + ".*reason=UNKNOWN_TOKEN .*");
             assertThat(lines().get(3)).matches("rejected: who=-.*action=\"http GetSlowLog\" reason=NO_TOKEN .*");
-            assertThat(lines()).allSatisfy(line -> assertThat(line).doesNotContain(Tokens.PREFIX));
+            assertThat(lines()).allSatisfy(line -> assertThat(line).doesNotContain(UserSyntax.TOKEN_PREFIX));
         }
     }
 

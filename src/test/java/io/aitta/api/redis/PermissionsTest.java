@@ -8,6 +8,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Scripts;
 import io.aitta.proto.v1.Topology;
+import io.aitta.proto.v1.User;
 import io.aitta.security.AuditLog;
 import io.aitta.security.Grant;
 import io.aitta.security.PortSecurity;
@@ -22,6 +23,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -71,6 +73,7 @@ class PermissionsTest {
     void closeClient() throws Exception {
         client.close();
         access.replace(tokens(LINES));
+        access.replaceUsers(List.of());
     }
 
     private static String line(String name, String token, String roles) {
@@ -130,7 +133,7 @@ class PermissionsTest {
         client.call("MULTI");
         client.call("EVALSHA", sha, "0");
         access.replace(tokens(List.of(line("ops", ADMIN, "admin") + " no-scripts")));
-        String denied = "-NOPERM the token of 'ops' may not use scripts: its line in the token file has 'no-scripts'";
+        String denied = "-NOPERM the token of 'ops' may not use scripts: it has 'no-scripts'";
         assertThat(client.call("EXEC")).isEqualTo(List.of(denied));
         for (String command : List.of(
                 "EVAL return 0",
@@ -311,11 +314,72 @@ class PermissionsTest {
     }
 
     @Test
-    void aRevokedTokenStopsWorkingForConnectedClients() throws Exception {
+    void revokingAUserClosesItsConnectionsWhateverTheyWaitFor() {
+        String token = Tokens.create();
+        access.replaceUsers(List.of(user("ann", token, "admin").build()));
         client.call("AUTH", READER);
-        assertThat(client.call("PING")).isEqualTo("PONG");
-        access.replace(tokens(LINES.subList(0, 1)));
-        assertThat((String) client.call("PING")).startsWith("-WRONGPASS ");
+        var connections = Stream.of("PING", "SUBSCRIBE news", "CLIENT TRACKING ON", "MULTI", "MONITOR")
+                .map(command -> {
+                    var connection = open.client();
+                    connection.call("HELLO", "3", "AUTH", "ann", token);
+                    assertThat(connection.call(command.split(" "))).asString().doesNotStartWith("-");
+                    return connection;
+                })
+                .toList();
+        try {
+            access.replaceUsers(List.of());
+
+            assertThat(connections).allMatch(RespClient::isClosed);
+            assertThat(client.call("PING")).isEqualTo("PONG");
+            assertThat(client.call("AUTH", token)).asString().startsWith("-WRONGPASS ");
+        } finally {
+            connections.forEach(RespClient::close);
+        }
+    }
+
+    @Test
+    void aNameMayHaveAnAtSign() {
+        String token = Tokens.create();
+        access.replaceUsers(
+                List.of(user("ann@example.com", token, "read-only:orders").build()));
+
+        assertThat(client.call("AUTH", "ann@example.com", token)).isEqualTo("OK");
+        assertThat(client.call("ACL", "WHOAMI")).isEqualTo("ann@example.com");
+        assertThat(client.call("AUTH", "ann@orders", token)).asString().startsWith("-WRONGPASS ");
+        assertThat(client.call("AUTH", "ann@example.com@orders", token)).isEqualTo("OK");
+        assertThat(client.call("EXISTS", "absent")).isEqualTo(0L);
+    }
+
+    @Test
+    void aclShowsUsersToAdministratorsOfAllTablesAndChangesNone() {
+        access.replaceUsers(List.of(user("ann", Tokens.create(), "read-only")
+                .addGrants("admin:a,b*")
+                .setNoScripts(true)
+                .build()));
+        client.call("AUTH", OWNER);
+        assertThat(client.call("ACL", "USERS")).asString().startsWith("-NOPERM ");
+        assertThat(client.call("ACL", "LIST")).asString().startsWith("-NOPERM ");
+
+        client.call("AUTH", ADMIN);
+        assertThat(client.call("acl", "users")).isEqualTo(List.of("ann", "ops", "owner", "reader", "writer"));
+        assertThat(client.call("ACL", "LIST"))
+                .asList()
+                .startsWith(
+                        "user ann on %R~* &* +@all -@admin -@write -@scripting (table=a ~* &* +@all -@scripting)"
+                                + " (table=b* ~* &* +@all -@scripting)",
+                        "user ops on ~* &* +@all", "user owner on resetchannels -@all (table=default ~* &* +@all)");
+        assertThat(client.call("ACL", "DELUSER", "ann"))
+                .isEqualTo("-ERR ACL DELUSER is not supported: use 'aitta user revoke'");
+        for (String other : List.of("SETUSER", "GETUSER", "DRYRUN", "GENPASS", "CAT", "LOG", "LOAD", "SAVE")) {
+            assertThat(client.call("ACL", other)).asString().startsWith("-ERR ACL " + other + " is not supported: ");
+        }
+    }
+
+    private static User.Builder user(String name, String token, String grant) {
+        return User.newBuilder()
+                .setName(name)
+                .setTokenHash(Tokens.hashed(token))
+                .addGrants(grant);
     }
 
     @Test
@@ -366,9 +430,10 @@ class PermissionsTest {
                 client.call(command.split(" "));
             }
             owner.call("AUTH", OWNER);
+            owner.call("ACL", "SETUSER", "ann", ">" + OWNER);
             assertThat(owner.call("SLOWLOG", "GET", "-1"))
                     .asString()
-                    .contains("[GET, shown]")
+                    .contains("[GET, shown]", "[ACL, SETUSER, (redacted), (redacted)]")
                     .doesNotContain("queued", "hidden", OWNER);
             assertThat(owner.call("SLOWLOG", "RESET")).isEqualTo("OK");
             assertThat(client.call("SLOWLOG", "GET", "-1"))
@@ -396,10 +461,12 @@ class PermissionsTest {
         try (var other = open.client()) {
             other.call("AUTH", WRITER);
             other.call("HELLO", "2", "AUTH", "writer", WRITER);
+            other.call("ACL", "SETUSER", "ann", ">" + WRITER);
             other.call("GET", "a\n\377");
         }
         assertThat((String) client.reply()).endsWith("] \"AUTH\" \"(redacted)\"");
         assertThat((String) client.reply()).contains("HELLO").doesNotContain(WRITER);
+        assertThat((String) client.reply()).contains("SETUSER").doesNotContain(WRITER);
         assertThat((String) client.reply()).endsWith("] \"GET\" \"a\\n\\xff\"");
     }
 }

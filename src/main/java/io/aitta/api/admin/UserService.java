@@ -1,0 +1,92 @@
+package io.aitta.api.admin;
+
+import com.google.protobuf.Message;
+import io.aitta.api.ApiException;
+import io.aitta.api.Call;
+import io.aitta.health.ClusterHealth;
+import io.aitta.orchestrator.TopologyView;
+import io.aitta.proto.v1.ChangeUserResponse;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ListUsersRequest;
+import io.aitta.proto.v1.ListUsersResponse;
+import io.aitta.proto.v1.OldToken;
+import io.aitta.proto.v1.RevokeUserRequest;
+import io.aitta.proto.v1.User;
+import io.aitta.security.Authorizer;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Topology;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+
+/**
+ * Lists and changes the users in the topology. The response to a change says where it may have no effect, because an
+ * administrator who revokes a token relies on it. Thread-safe.
+ */
+record UserService(AdminCommandSender commands, TopologyView view, ClusterHealth health, Authorizer access) {
+    CompletionStage<ListUsersResponse> listUsers(ListUsersRequest request) {
+        Topology topology = view.current();
+        if (topology.epoch().value() == 0) {
+            throw ApiException.of(
+                    ErrorReason.STARTING,
+                    "this node is starting and does not know the cluster's users yet; try again, or ask another node");
+        }
+        var response = ListUsersResponse.newBuilder()
+                .setEpoch(topology.epoch().value())
+                .addAllTokenFileUsers(access.tokenFileUsers())
+                .setAuthenticationOff(access == Authorizer.OPEN);
+        long now = System.currentTimeMillis();
+        topology.users().forEach(user -> response.addUsers(listed(user, request.getHashes(), now)));
+        return CompletableFuture.completedFuture(response.build());
+    }
+
+    private static User.Builder listed(User user, boolean withHashes, long nowMillis) {
+        var listed = user.toBuilder().clearOldTokens();
+        for (OldToken old : user.getOldTokensList()) {
+            if (old.getExpiresMillis() > nowMillis) {
+                listed.addOldTokens(
+                        withHashes ? old : old.toBuilder().clearTokenHash().build());
+            }
+        }
+        return withHashes ? listed : listed.clearTokenHash();
+    }
+
+    /**
+     * Without authentication, a user would restrict nobody. And anybody could plant an administrator for the day when
+     * authentication is turned on. So users can then only be revoked.
+     *
+     * @param name the user that the command is about
+     */
+    CompletionStage<ChangeUserResponse> change(Message command, String name, Call call) {
+        if (access == Authorizer.OPEN && !(command instanceof RevokeUserRequest)) {
+            commands.check(command);
+            throw ApiException.of(
+                    ErrorReason.AUTHENTICATION_OFF,
+                    "this node lets anybody do anything, so users would protect nothing. First give every node a"
+                            + " token file (aitta.security.token-file) with an administrator from 'aitta token create'");
+        }
+        return commands.send(command, call).thenApply(done -> response(done.epoch(), name));
+    }
+
+    private ChangeUserResponse response(long epoch, String name) {
+        var response = ChangeUserResponse.newBuilder().setEpoch(epoch);
+        if (access == Authorizer.OPEN) {
+            response.addWarnings("this node has no token file, so it still lets anybody do anything");
+        }
+        if (access.tokenFileUsers().stream().anyMatch(user -> user.getName().equals(name))) {
+            response.addWarnings("the token file has a user '" + name + "' too. Its token keeps the permissions of its"
+                    + " line until you remove that on every node");
+        }
+        String unreached = view.current().nodes().stream()
+                .map(NodeInfo::id)
+                .filter(node -> !health.isReachable(node))
+                .map(node -> node.value())
+                .collect(Collectors.joining(", "));
+        if (!unreached.isEmpty()) {
+            response.addWarnings(
+                    "these nodes cannot be reached: " + unreached + ". If they are running, they accept the"
+                            + " old tokens and permissions until they are back in the cluster");
+        }
+        return response.build();
+    }
+}

@@ -1,0 +1,69 @@
+package io.aitta.common;
+
+import java.util.List;
+import java.util.regex.Pattern;
+
+/**
+ * The syntax of a user's name, grants and token hash, which is the same in a token file and in the topology. Each check
+ * throws an {@link IllegalArgumentException} that says what would be right. No message repeats a token.
+ */
+public final class UserSyntax {
+    /** The prefix of every token that Aitta creates. People and secret scanners recognize a token by it. */
+    public static final String TOKEN_PREFIX = "aitta_";
+
+    public static final String HASH_PREFIX = "sha256:";
+
+    private static final Pattern TOKEN = Pattern.compile(TOKEN_PREFIX + "[A-Za-z0-9_-]{43,}");
+    private static final Pattern HASH = Pattern.compile(HASH_PREFIX + "[0-9a-f]{64}");
+    private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9@._-]{0,63}");
+    private static final Pattern TABLES = Pattern.compile("[A-Za-z0-9_.-]{1,64}\\*?|\\*");
+    private static final List<String> ROLES = List.of("admin", "read-write", "read-only");
+
+    private UserSyntax() {}
+
+    public static void checkName(String name) {
+        check(!TOKEN.matcher(name).find(), "this is a token, not the name of a user");
+        check(
+                NAME.matcher(name).matches(),
+                "a user's name has 1 to 64 letters, digits, '@', '.', '_' and '-', beginning with a letter or digit");
+    }
+
+    /** Checks {@code ROLE} or {@code ROLE:TABLE,TABLE}. */
+    public static void checkGrant(String grant) {
+        check(!TOKEN.matcher(grant).find(), "this is a token, not a role");
+        String[] roleAndTables = grant.split(":", 2);
+        check(
+                ROLES.contains(roleAndTables[0]),
+                "'" + Names.shortened(roleAndTables[0])
+                        + "' is not a role; the roles are admin, read-write and read-only");
+        if (roleAndTables.length == 2) {
+            for (String tables : roleAndTables[1].split(",", -1)) {
+                checkTables(tables);
+            }
+        }
+    }
+
+    public static void checkTables(String pattern) {
+        check(
+                TABLES.matcher(pattern).matches(),
+                "'" + Names.shortened(pattern)
+                        + "' is not a table pattern; expected a table name, a prefix followed by '*', or '*' alone");
+    }
+
+    public static void checkHash(String hash) {
+        check(
+                HASH.matcher(hash).matches(),
+                "the hash of a token is '" + HASH_PREFIX + "' and 64 hex digits, as 'aitta token hash' prints it");
+    }
+
+    /** Hides tokens that somebody has put where they do not belong, such as in the place of a name. */
+    public static String withoutTokens(String text) {
+        return TOKEN.matcher(text).replaceAll("(redacted)");
+    }
+
+    private static void check(boolean isRight, String message) {
+        if (!isRight) {
+            throw new IllegalArgumentException(message);
+        }
+    }
+}

@@ -56,7 +56,7 @@ public final class RoutingTable {
         }
         for (Table table : topology.getTablesList()) {
             var owners = new SlotMap(slots.getOrDefault(table.getName(), Map.of()));
-            tables.put(table.getName(), new TableRoutes(cluster, topology.getEpoch(), table, owners));
+            tables.put(table.getName(), new TableRoutes(cluster, topology, table, owners));
         }
         for (var partition : topology.getPartitionsList()) {
             TableRoutes routes = tables.get(partition.getTable());
@@ -216,6 +216,7 @@ public final class RoutingTable {
     public static final class TableRoutes {
         private final int clusterHash;
         private final long knownEpoch;
+        private final int clusterVersion;
         private final Table table;
         private final SlotMap slots;
         private final PartitionId[] ids;
@@ -224,9 +225,10 @@ public final class RoutingTable {
         private final Map<Integer, List<Replica>> replicas = new HashMap<>();
         private final BitSet children = new BitSet();
 
-        private TableRoutes(int clusterHash, long knownEpoch, Table table, SlotMap slots) {
+        private TableRoutes(int clusterHash, Topology topology, Table table, SlotMap slots) {
             this.clusterHash = clusterHash;
-            this.knownEpoch = knownEpoch;
+            this.knownEpoch = topology.getEpoch();
+            this.clusterVersion = topology.getClusterVersion();
             this.table = table;
             this.slots = slots;
             this.ids = new PartitionId[table.getPartitions()];
@@ -244,6 +246,10 @@ public final class RoutingTable {
         /** The epoch of the topology that this node knows. A table with the same name may have been created since. */
         public long knownEpoch() {
             return knownEpoch;
+        }
+
+        public int clusterVersion() {
+            return clusterVersion;
         }
 
         public String name() {
@@ -383,6 +389,7 @@ public final class RoutingTable {
                     .setMaxNameBytes(limits.valueBytes())
                     .setMaxRequestBytes(limits.requestBytes())
                     .setSharded(isSharded())
+                    .setClusterVersion(clusterVersion)
                     .setIsDefault(name().equals("default"))
                     .build();
         }

@@ -115,6 +115,7 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
         return Topology.newBuilder()
                 .setEpoch(changes.getEpoch())
                 .setClusterId(changes.getClusterId())
+                .setClusterVersion(changes.getClusterVersion())
                 .setOrchestratorNode(changes.getOrchestratorNode())
                 .setBalancingPaused(changes.getBalancingPaused())
                 .addAllNodes(nodes.values())

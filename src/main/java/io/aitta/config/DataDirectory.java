@@ -50,12 +50,13 @@ public final class DataDirectory implements AutoCloseable {
      * Creates the directory if it does not exist, locks it, and reads or creates its identity.
      *
      * @param nodeId absent: the stored one, or a new one
-     * @throws ResourceUnavailableException if the directory is in use, not writable, full or corrupt; the message says
-     *     which
+     * @throws ResourceUnavailableException if the directory is in use, not writable, full or corrupt, or has a cluster
+     *     version that this release does not support; the message says which
      * @throws ConfigException if the directory belongs to another node
      */
     public static DataDirectory open(Path path, Optional<NodeId> nodeId) {
         try {
+            ClusterVersionFile.requireSupported(path);
             Files.createDirectories(path, OF_OWNER);
             FileChannel lockFile = lock(path);
             try {

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
+import io.aitta.common.Feature;
 import io.aitta.kv.redis.DataCommand.Access;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -35,6 +36,9 @@ public final class GrpcWrite<Q extends Message> {
 
         /** @param parts the number of compares and operations */
         void transactionSize(long parts);
+
+        /** @param field the one that needs the feature; for a whole method, its name */
+        void feature(Feature feature, String field);
 
         void reject(ErrorReason reason, String field, String message);
     }

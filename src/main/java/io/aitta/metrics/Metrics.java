@@ -1,5 +1,6 @@
 package io.aitta.metrics;
 
+import io.aitta.common.Release;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
@@ -12,7 +13,6 @@ import io.micrometer.core.instrument.binder.system.UptimeMetrics;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.nio.charset.StandardCharsets;
-import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.ContentType;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
 import org.apache.pekko.http.javadsl.model.HttpEntities;
@@ -39,10 +39,7 @@ public final class Metrics implements AutoCloseable {
         Gauge.builder("aitta.build.info", () -> 1)
                 .description("Always 1. The labels name the node and its version")
                 .tag("node", node)
-                .tag(
-                        "version",
-                        Optional.ofNullable(Metrics.class.getPackage().getImplementationVersion())
-                                .orElse("unknown"))
+                .tag("version", Release.CURRENT.name())
                 .register(registry);
         new ClassLoaderMetrics().bindTo(registry);
         new JvmMemoryMetrics().bindTo(registry);

@@ -24,6 +24,7 @@ import io.aitta.api.redis.RedisServer;
 import io.aitta.api.scan.KeyBrowser;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
+import io.aitta.common.Release;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.DataDirectory;
@@ -242,6 +243,7 @@ final class Node implements AutoCloseable {
         handleFaults(sections.health());
         registerMeters(sections.metrics(), storage, routing.messages(), services, servers.redis(), security);
         onShutdown(servers);
+        view.whenUnsupported().thenAccept(problem -> lifecycle.leave(new End.Rejected(problem)));
         startCorruptionRecovery();
         logAddresses();
     }
@@ -479,11 +481,19 @@ final class Node implements AutoCloseable {
         var cluster = Cluster.get(system);
         var probes = new NodeProbes(() -> state(cluster, journal, disk), healthSettings);
         health.startedUnless(probes::startupProblem);
-        health.readyUnless(probes::readinessProblem);
+        health.readyUnless(() -> probes.readinessProblem().or(this::releaseProblem));
         health.aliveUnless(probes::livenessProblem);
         var startupLog = new StartupLog(() -> lifecycle.isStopping() ? Optional.empty() : probes.readinessProblem());
         system.scheduler()
                 .scheduleWithFixedDelay(StartupLog.TICK, StartupLog.TICK, startupLog::tick, system.executionContext());
+    }
+
+    /** Otherwise a rollout could complete while the topology still has the previous release of its last node. */
+    private Optional<String> releaseProblem() {
+        return view.current()
+                .node(self)
+                .filter(registered -> !registered.release().equals(Release.CURRENT))
+                .map(registered -> "the node has not registered its release " + Release.CURRENT.name() + " yet");
     }
 
     private void joinCluster(ClusterParts cluster) {

@@ -2,6 +2,7 @@ package io.aitta.orchestrator;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.orchestrator.ChangeQueue.Waiting;
 import io.aitta.orchestrator.MetaStore.Resolved;
 import io.aitta.orchestrator.Orchestrator.Phase;
@@ -249,6 +250,10 @@ final class ActiveOrchestrator extends Phase {
     }
 
     private void write(Work begun, Decision.Changed changed) {
+        if (!Release.CURRENT.supports(topology.clusterVersion())) {
+            // This node is stopping (TopologyView.whenUnsupported). Senders repeat their requests for its successor.
+            return;
+        }
         int bytes = TopologyCodec.encode(changed.next()).length;
         if (bytes > MetaStore.MAX_TOPOLOGY_BYTES) {
             // Such a write would be retried for ever, and block the command that makes the topology smaller.

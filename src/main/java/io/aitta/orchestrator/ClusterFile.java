@@ -2,6 +2,7 @@ package io.aitta.orchestrator;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.NodeId;
+import io.aitta.config.ClusterVersionFile;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.DurableFile;
 import io.aitta.proto.record.v1.ClusterRecord;
@@ -87,6 +88,13 @@ public final class ClusterFile {
     }
 
     public synchronized void cacheTopology(Topology topology) {
+        try {
+            // First, so that no older release starts on a topology that it cannot use.
+            ClusterVersionFile.raise(topologyFile.getParent(), topology.clusterVersion());
+        } catch (IOException e) {
+            throw new UncheckedIOException(
+                    "cannot write the cluster version beside " + topologyFile + ": " + e.getMessage(), e);
+        }
         replace(topologyFile, TopologyCodec.encode(topology));
     }
 

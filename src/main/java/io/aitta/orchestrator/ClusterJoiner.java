@@ -1,6 +1,7 @@
 package io.aitta.orchestrator;
 
 import io.aitta.common.NodeId;
+import io.aitta.common.Release;
 import io.aitta.config.CborMessage;
 import io.aitta.health.ClusterMembers;
 import io.aitta.topology.Epoch;
@@ -54,8 +55,12 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
 
     /**
      * A message between the joiners of two nodes. The response to a request is a greeting with {@code request} unset.
+     *
+     * @param clusterVersion the one that the sender knows; 0 if none
+     * @param maxVersion the highest that its release supports
      */
-    record Greeting(Announcement announcement, boolean request, int replicationPort) implements Message, CborMessage {}
+    record Greeting(Announcement announcement, boolean request, int replicationPort, int clusterVersion, int maxVersion)
+            implements Message, CborMessage {}
 
     private enum Tick implements Message {
         INSTANCE
@@ -194,6 +199,12 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
 
     private Behavior<Message> onGreeting(Greeting greeting) {
         Announcement announcement = greeting.announcement();
+        var problem = isOver || hasJoined || isMember() ? Optional.<String>empty() : versionProblem(greeting);
+        if (problem.isPresent()) {
+            isOver = true;
+            listener.rejected(problem.get());
+            return this;
+        }
         election.receive(announcement, now());
         if (greeting.request()) {
             tell(announcement.address(), false);
@@ -208,6 +219,22 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                     announcement.node(), address.substring(0, address.lastIndexOf(':')), greeting.replicationPort());
         }
         return onTick();
+    }
+
+    /** Checked before joining, because as a member this node would serve requests, and could become the orchestrator. */
+    private Optional<String> versionProblem(Greeting greeting) {
+        Announcement other = greeting.announcement();
+        if (!remembered.isEmpty() && !remembered.equals(other.cluster())) {
+            return Optional.empty();
+        }
+        if (other.cluster().isEmpty()) {
+            // A new cluster gets the highest version that all of its first nodes support.
+            int version = Math.min(greeting.maxVersion(), Release.CURRENT.maxVersion());
+            return Release.CURRENT.problemWith("a new cluster with node " + other.node(), version);
+        }
+        // The sender's topology may be the older one.
+        int version = Math.max(greeting.clusterVersion(), view.current().knownClusterVersion());
+        return greeting.clusterVersion() == 0 ? Optional.empty() : Release.CURRENT.problemWith("the cluster", version);
     }
 
     private Behavior<Message> onProbed(Probed probed) {
@@ -372,7 +399,12 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                 .classicSystem()
                 .actorSelection(addressOf(address) + "/user/" + NAME)
                 .tell(
-                        new Greeting(announcement, request, ClusterMembers.replicationPortOf(cluster.selfMember())),
+                        new Greeting(
+                                announcement,
+                                request,
+                                ClusterMembers.replicationPortOf(cluster.selfMember()),
+                                view.current().knownClusterVersion(),
+                                Release.CURRENT.maxVersion()),
                         ActorRef.noSender());
     }
 }

@@ -1,11 +1,13 @@
 package io.aitta.orchestrator;
 
+import io.aitta.common.Release;
 import io.aitta.partition.replica.CriticalActors;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -22,6 +24,7 @@ public final class TopologyView {
     private final String remembered;
     private volatile Topology current;
     private volatile Topology onDisk;
+    private final CompletableFuture<String> unsupported = new CompletableFuture<>();
     // This object's lock guards the lists and all calls of consumers, so each sees the epochs in order.
     private final List<Consumer<Topology>> consumers = new ArrayList<>();
     private final List<Consumer<Topology>> onDiskConsumers = new ArrayList<>();
@@ -105,6 +108,14 @@ public final class TopologyView {
         return first;
     }
 
+    /**
+     * Completes with a message if this release does not support the version of the cluster. The node must then stop. The
+     * view keeps its last topology.
+     */
+    public CompletionStage<String> whenUnsupported() {
+        return unsupported;
+    }
+
     /** Replaces the topology if the given one is newer. */
     synchronized void offer(Topology topology) {
         if (!topology.epoch().isNewerThan(current.epoch())) {
@@ -112,6 +123,11 @@ public final class TopologyView {
         }
         if (!accepts(topology.clusterId())) {
             log.warn("Ignored the topology of another cluster: {}", topology);
+            return;
+        }
+        var problem = Release.CURRENT.problemWith("the cluster", topology.clusterVersion());
+        if (problem.isPresent()) {
+            unsupported.complete(problem.get());
             return;
         }
         current = topology;

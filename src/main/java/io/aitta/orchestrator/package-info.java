@@ -17,6 +17,9 @@
  *
  * <ul>
  *   <li>Whether a node may start at a new address: {@code RememberedAddresses}.
+ *   <li>Whether a node's release fits the cluster version: {@code Release}. It is asked for the data directory
+ *       ({@code ClusterVersionFile}), before joining ({@code ClusterJoiner}), on registration ({@code NodeRules}), for each
+ *       topology ({@code TopologyView}) and for each peer ({@code PeerConnections}).
  * </ul>
  */
 package io.aitta.orchestrator;

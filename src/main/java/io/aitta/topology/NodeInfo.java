@@ -2,6 +2,7 @@ package io.aitta.topology;
 
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
+import io.aitta.common.Release;
 import io.aitta.proto.record.v1.NodeRecord;
 import io.aitta.proto.v1.ExternalEndpoints;
 import io.aitta.proto.v1.Node;
@@ -25,7 +26,7 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         }
     }
 
-    /** A node as it describes itself, without a Redis port. */
+    /** A node of this release as it describes itself, without a Redis port. */
     public static NodeInfo unregistered(
             NodeId id,
             String incarnation,
@@ -43,9 +44,10 @@ public final class NodeInfo extends RecordView<NodeRecord> {
                 .setZone(zone)
                 .setWeight(weight);
         return new NodeInfo(NodeRecord.newBuilder()
-                .setNode(node)
-                .setIncarnation(incarnation)
-                .build());
+                        .setNode(node)
+                        .setIncarnation(incarnation)
+                        .build())
+                .withRelease(Release.CURRENT);
     }
 
     public Node message() {
@@ -91,6 +93,21 @@ public final class NodeInfo extends RecordView<NodeRecord> {
 
     public NodeInfo withExternal(ExternalEndpoints endpoints) {
         return with(next -> next.getNodeBuilder().setExternal(endpoints));
+    }
+
+    /** The release with which it has last registered. */
+    public Release release() {
+        return new Release(
+                message().getRelease(),
+                message().getMinClusterVersion(),
+                message().getMaxClusterVersion());
+    }
+
+    public NodeInfo withRelease(Release release) {
+        return with(next -> next.getNodeBuilder()
+                .setRelease(release.name())
+                .setMinClusterVersion(release.minVersion())
+                .setMaxClusterVersion(release.maxVersion()));
     }
 
     /** Overrides the node's own weight. */

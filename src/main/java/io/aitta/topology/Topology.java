@@ -2,9 +2,11 @@ package io.aitta.topology;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.record.v1.TopologyRecord;
 import io.aitta.proto.v1.User;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
@@ -42,6 +44,9 @@ public final class Topology {
     private final Moves moves;
     private final List<RemovedNodeRecord> removed;
     private final List<User> users;
+    /** The fields of the record that the members above do not hold, including those that only newer releases know. */
+    final TopologyRecord otherFields;
+
     private final Map<PartitionId, PartitionId> splitting = new TreeMap<>();
     // Both are created when they are first needed. If two threads do so at the same time, this does no harm.
     private volatile Map<NodeId, List<PartitionInfo>> byNode;
@@ -53,18 +58,10 @@ public final class Topology {
         this(epoch, clusterId, nodes, tables, Moves.NONE, List.of());
     }
 
-    /** A topology without users. */
-    public Topology(
-            Epoch epoch,
-            String clusterId,
-            Collection<NodeInfo> nodes,
-            Map<TableInfo, List<PartitionInfo>> tables,
-            Moves moves,
-            List<RemovedNodeRecord> removed) {
-        this(epoch, clusterId, nodes, tables, moves, removed, List.of());
-    }
-
     /**
+     * A topology without users, at the oldest cluster version that this release supports. To derive one from another, use
+     * {@link #toBuilder}, which keeps the version.
+     *
      * @param clusterId empty only for {@link #EMPTY}
      * @param tables each with its partitions by number
      * @param removed the last nodes that were removed, the newest last, at most {@link #REMOVED_KEPT}
@@ -76,9 +73,31 @@ public final class Topology {
             Collection<NodeInfo> nodes,
             Map<TableInfo, List<PartitionInfo>> tables,
             Moves moves,
+            List<RemovedNodeRecord> removed) {
+        this(
+                epoch,
+                clusterId,
+                nodes,
+                tables,
+                moves,
+                removed,
+                List.of(),
+                TopologyRecord.newBuilder()
+                        .setClusterVersion(Release.CURRENT.minVersion())
+                        .build());
+    }
+
+    Topology(
+            Epoch epoch,
+            String clusterId,
+            Collection<NodeInfo> nodes,
+            Map<TableInfo, List<PartitionInfo>> tables,
+            Moves moves,
             List<RemovedNodeRecord> removed,
-            Collection<User> users) {
+            Collection<User> users,
+            TopologyRecord otherFields) {
         this.users = users.stream().sorted(Comparator.comparing(User::getName)).toList();
+        this.otherFields = otherFields;
         this.moves = moves;
         this.removed = List.copyOf(removed);
         this.epoch = epoch;
@@ -133,6 +152,16 @@ public final class Topology {
     /** The cluster's id; empty before the cluster was bootstrapped. */
     public String clusterId() {
         return clusterId;
+    }
+
+    /** Decides which features are enabled ({@link io.aitta.common.Feature}). It never decreases. */
+    public int clusterVersion() {
+        return otherFields.getClusterVersion();
+    }
+
+    /** The cluster version to tell others: 0 before the cluster was bootstrapped. */
+    public int knownClusterVersion() {
+        return epoch.equals(Epoch.ZERO) ? 0 : clusterVersion();
     }
 
     public Collection<NodeInfo> nodes() {
@@ -283,7 +312,8 @@ public final class Topology {
                 && partitions.equals(that.partitions)
                 && users.equals(that.users)
                 && moves.equals(that.moves)
-                && removed.equals(that.removed);
+                && removed.equals(that.removed)
+                && otherFields.equals(that.otherFields);
     }
 
     @Override

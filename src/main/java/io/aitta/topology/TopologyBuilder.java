@@ -3,6 +3,7 @@ package io.aitta.topology;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.record.v1.TopologyRecord;
 import io.aitta.proto.v1.User;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -28,6 +29,7 @@ public final class TopologyBuilder {
     private final List<Move> ended;
     private long movesBegun;
     private boolean balancingPaused;
+    private final TopologyRecord.Builder otherFields;
     private final List<String> changes = new ArrayList<>();
 
     TopologyBuilder(Topology base) {
@@ -40,6 +42,7 @@ public final class TopologyBuilder {
         ended = new ArrayList<>(base.moves().ended());
         movesBegun = base.moves().begun();
         balancingPaused = base.moves().balancingPaused();
+        otherFields = base.otherFields.toBuilder();
     }
 
     /** Adds a sentence to the history. Every change needs one: without any, no epoch is written. */
@@ -140,6 +143,11 @@ public final class TopologyBuilder {
         return this;
     }
 
+    public TopologyBuilder setClusterVersion(int version) {
+        otherFields.setClusterVersion(version);
+        return this;
+    }
+
     public TopologyBuilder pauseBalancing(boolean paused) {
         balancingPaused = paused;
         return this;
@@ -169,6 +177,7 @@ public final class TopologyBuilder {
                 withPartitions,
                 new Moves(movesBegun, List.copyOf(moves.values()), ended, balancingPaused),
                 removed.subList(Math.max(0, removed.size() - Topology.REMOVED_KEPT), removed.size()),
-                users.values());
+                users.values(),
+                otherFields.build());
     }
 }

@@ -64,7 +64,7 @@ public final class TopologyCodec {
 
     static TopologyRecord record(Topology topology) {
         Moves moves = topology.moves();
-        return TopologyRecord.newBuilder()
+        return topology.otherFields.toBuilder()
                 .setRecordVersion(VERSION)
                 .setEpoch(topology.epoch().value())
                 .setClusterId(topology.clusterId())
@@ -100,7 +100,26 @@ public final class TopologyCodec {
                 tables,
                 moves,
                 record.getRemovedNodesList(),
-                record.getUsersList());
+                record.getUsersList(),
+                otherFields(record));
+    }
+
+    /** Keeps unknown fields, so that an orchestrator of an older release does not drop what a newer one has written. */
+    private static TopologyRecord otherFields(TopologyRecord record) {
+        return record.toBuilder()
+                .clearRecordVersion()
+                .clearEpoch()
+                .clearClusterId()
+                .clearNodes()
+                .clearRemovedNodes()
+                .clearTables()
+                .clearPartitions()
+                .clearMovesBegun()
+                .clearMoves()
+                .clearEndedMoves()
+                .clearBalancingPaused()
+                .clearUsers()
+                .build();
     }
 
     private static <A, B> List<B> map(Collection<A> all, Function<A, B> function) {

@@ -90,7 +90,8 @@ final class Cluster implements AutoCloseable {
         }
     }
 
-    private NodeProcess create() {
+    /** Adds a node that is not started yet. */
+    NodeProcess create() {
         var id = "n" + ++created;
         String address = network + (10 + created);
         var node = new NodeProcess(

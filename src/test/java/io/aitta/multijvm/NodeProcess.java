@@ -23,6 +23,7 @@ final class NodeProcess extends ForkedNode {
     final String id;
     final String address;
     private final String bindAddress;
+    private Optional<Path> patch = Optional.empty();
 
     /**
      * @param address the address that clients and other nodes use
@@ -40,13 +41,22 @@ final class NodeProcess extends ForkedNode {
         var options = new ArrayList<>(jvmOptions);
         options.add("-Dpekko.remote.artery.bind.hostname=" + bindAddress);
         options.add("-Dpekko.remote.artery.advanced.tcp.outbound-client-hostname=" + address);
-        options.addAll(List.of("-cp", NodeClasses.classPath()));
+        options.addAll(List.of("-cp", patch.map(classes -> classes + ":").orElse("") + NodeClasses.classPath()));
+        if (patch.isPresent()) {
+            // The CDS archive is of another class path. With it, the JVM would not even use the archive of the JDK.
+            options.removeAll(NodeClasses.options());
+        }
         var all = new ArrayList<>(settings);
         if (!bindAddress.equals(address)) {
             // Links accepts connections for nodes that are down or cut off, so they would be awaited for a minute.
             all.add("aitta.node.wait-for-peers=10s");
         }
         super.start(options, seeds, all);
+    }
+
+    /** @param classes replace those of this build from the next start on: see {@link NextRelease} */
+    void patchWith(Optional<Path> classes) {
+        patch = classes;
     }
 
     // Overridden only to be visible in this package.

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.Await;
 import io.aitta.common.NodeId;
+import io.aitta.common.Release;
 import io.aitta.health.ClusterMembers;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.SeedElection.Announcement;
@@ -31,6 +32,7 @@ class ClusterJoinerTest {
     private static final NodeId N1 = new NodeId("n1");
     private static final NodeId N2 = new NodeId("n2");
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    private static final int NEWEST = Release.CURRENT.maxVersion();
 
     @TempDir
     Path directory;
@@ -43,6 +45,7 @@ class ClusterJoinerTest {
                     .withFallback(ConfigFactory.load()));
     private final CompletableFuture<String> found = new CompletableFuture<>();
     private final CompletableFuture<String> unreachableFrom = new CompletableFuture<>();
+    private final CompletableFuture<String> rejected = new CompletableFuture<>();
     private final Map<String, String> names = new ConcurrentHashMap<>(Map.of("127.0.0.1", "127.0.0.1"));
     private volatile String waitsFor = "";
     private volatile boolean isRemoved;
@@ -61,7 +64,8 @@ class ClusterJoinerTest {
                 ClusterJoiner.NAME);
         var cluster = Cluster.get(kit.system());
         String address = "127.0.0.1:" + cluster.selfMember().address().port().get();
-        var greeting = new ClusterJoiner.Greeting(new Announcement(N2, address, "", address, 0, "", 1, 0), true, 7404);
+        var greeting = new ClusterJoiner.Greeting(
+                new Announcement(N2, address, "", address, 0, "", 1, 0), true, 7404, 0, NEWEST);
         var joiner = start(List.of(), Optional.empty());
         responses.awaitAssert(
                 TIMEOUT, () -> assertThat(cluster.selfMember().status()).isEqualTo(MemberStatus.up()));
@@ -77,11 +81,26 @@ class ClusterJoinerTest {
     void aNodeThatWaitsToJoinLearnsTheReplicationPortsOfItsOwnClusterOnly() {
         var meta = List.of(new KnownCluster.MetaMember(N1, "i1"), new KnownCluster.MetaMember(N2, "i2"));
         var joiner = start(List.of("127.0.0.1:2"), Optional.of(new KnownCluster("ours", meta)));
-        joiner.tell(
-                new ClusterJoiner.Greeting(new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1111));
-        joiner.tell(
-                new ClusterJoiner.Greeting(new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2222));
+        joiner.tell(new ClusterJoiner.Greeting(
+                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1111, 0, NEWEST));
+        joiner.tell(new ClusterJoiner.Greeting(
+                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2222, 0, NEWEST));
         assertThat(found).succeedsWithin(TIMEOUT).isEqualTo("n2 at 127.0.0.1:2222");
+    }
+
+    @Test
+    void aNodeThatIsTooOldForItsOwnClusterDoesNotJoinIt() {
+        var meta = List.of(new KnownCluster.MetaMember(N1, "i1"), new KnownCluster.MetaMember(N2, "i2"));
+        var joiner = start(List.of("127.0.0.1:2"), Optional.of(new KnownCluster("ours", meta)));
+        joiner.tell(new ClusterJoiner.Greeting(
+                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1, 98, 98));
+        joiner.tell(new ClusterJoiner.Greeting(
+                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2, 99, 99));
+        assertThat(rejected)
+                .succeedsWithin(TIMEOUT)
+                .asString()
+                .contains("too old for the cluster, which has cluster version 99");
+        assertThat(found).isNotDone();
     }
 
     @Test
@@ -132,7 +151,9 @@ class ClusterJoinerTest {
             }
 
             @Override
-            public void rejected(String message) {}
+            public void rejected(String message) {
+                rejected.complete(message);
+            }
         };
         var view = TopologyView.start(kit.system(), new ClusterFile(directory));
         var probe = new PortProbe(InetAddress.getLoopbackAddress(), "", this::resolve);

@@ -3,6 +3,7 @@ package io.aitta.orchestrator;
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.MoveCause;
@@ -81,7 +82,7 @@ final class RandomCommands {
     }
 
     private Message adminCommand() {
-        return switch (random.nextInt(18)) {
+        return switch (random.nextInt(19)) {
             case 0 ->
                 AdminRequests.createTable(
                         "t" + random.nextInt(3),
@@ -113,6 +114,7 @@ final class RandomCommands {
                         expected);
             }
             case 14 -> AdminRequests.cancelMove(move());
+            case 17 -> AdminRequests.finalizeUpgrade(random.nextBoolean() ? 2 : random.nextInt(4));
             case 16 -> AdminRequests.splitTable(table(), OptionalInt.of(random.nextInt(9)));
             case 15 -> AdminRequests.preferPrimary(table(), random.nextInt(3), node());
             default ->
@@ -166,7 +168,8 @@ final class RandomCommands {
     private NodeInfo newcomer() {
         String name = "n" + random.nextInt(9);
         return NodeInfo.unregistered(
-                new NodeId(name), "i-" + name + random.nextInt(2), name, 1, 2, 3, "a", random.nextInt(4));
+                        new NodeId(name), "i-" + name + random.nextInt(2), name, 1, 2, 3, "a", random.nextInt(4))
+                .withRelease(new Release("r", 1, random.nextInt(8) == 0 ? 1 : 2));
     }
 
     private NodeId node() {

@@ -3,6 +3,7 @@ package io.aitta.orchestrator;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
+import io.aitta.common.Release;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -42,7 +43,8 @@ class TopologyHistoryPropertyTest {
         var random = new Random(1);
         var accepted = new HashSet<Class<?>>();
 
-        for (int run = 0; run < 30; run++) {
+        // Some commands are seldom valid, and each new one changes the random sequence.
+        for (int run = 0; run < 30 || run < 300 && !accepted.containsAll(AdminRules.types()); run++) {
             Topology topology = bootstrapped();
             for (int step = 0; step < 100; step++) {
                 topology = stepped(topology, RandomCommands.next(random.nextLong(), topology), accepted);
@@ -111,6 +113,9 @@ class TopologyHistoryPropertyTest {
         var first = AdminRequests.createTable(
                 "t0", OptionalInt.of(2), OptionalInt.empty(), TableOptions.getDefaultInstance());
         var found = new TopologyCommand.BootstrapCluster("c", nodes, ids.subList(0, 3), 3, first, DEFAULT_REPLICAS);
-        return Topologies.after(Topology.EMPTY, found);
+        // Every node is upgraded, so that an upgrade can be finalized.
+        var upgraded = Topologies.after(Topology.EMPTY, found).toBuilder();
+        nodes.forEach(node -> upgraded.put(node.withRelease(new Release("next", 1, 2))));
+        return upgraded.build();
     }
 }

@@ -14,6 +14,15 @@ class TopologyViewTest {
     private final List<Long> seen = new ArrayList<>();
 
     @Test
+    void aTopologyOfAnUnsupportedVersionIsReportedAndNotUsed() {
+        var known = new Topology(new Epoch(1), "c", List.of(), Map.of());
+        var own = new TopologyView(known, "c");
+        own.offer(known.toBuilder().setClusterVersion(99).build());
+        assertThat(own.current()).isSameAs(known);
+        assertThat(own.whenUnsupported().toCompletableFuture().getNow("")).contains("too old for the cluster");
+    }
+
+    @Test
     void aConsumerSeesThePresentTopologyAndThenNewerOnesUntilItCloses() throws Exception {
         var subscription = view.subscribe(topology -> seen.add(topology.epoch().value()));
         view.offer(at(1, "c"));

@@ -4,7 +4,9 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.UnknownFieldSet;
 import io.aitta.common.NodeId;
+import io.aitta.common.Release;
 import io.aitta.raft.Term;
 import io.aitta.topology.rules.TopologyState;
 import java.io.ByteArrayInputStream;
@@ -31,13 +33,45 @@ class TopologyCodecTest {
         Topology topology = withEveryField();
         assertThat(TopologyCodec.decode(TopologyCodec.encode(topology))).isEqualTo(topology);
         assertThat(HexFormat.of().formatHex(TopologyCodec.record(topology).toByteArray()))
-                .isEqualTo("080210091a02633122220a160a026e311203683a311a03683a322203683a332a01791204692d6e3118012001"
-                        + "22280a200a026e321203683a311a03683a322203683a332a017a3001580160016a026e311204692d6e322a0c"
-                        + "0a026e301204692d6e301809321e0a1a0a01741002180220052a0608001001180032050a01791002400110013a22"
-                        + "0a160a01741a060a026e3210021a060a026e31100248ff3f10051a020001280130013a290a200a017410011a"
-                        + "060a026e3110011a060a026e32100320ac02280440804048ff7f10051a0100200040044a1b0a150804120174"
-                        + "180122026e312a026e3238024007603c1005180052200a1c0803120174180122026e312a026e323802400a5a"
-                        + "037768796028683210055801");
+                .isEqualTo("080210091a026331222c0a200a026e311203683a311a03683a322203683a332a01799a010172a00101a80102"
+                        + "1204692d6e311801200122320a2a0a026e321203683a311a03683a322203683a332a017a3001580160016a02"
+                        + "6e319a010172a00101a801021204692d6e322a0c0a026e301204692d6e301809321e0a1a0a01741002180220"
+                        + "052a0608001001180032050a01791002400110013a220a160a01741a060a026e3210021a060a026e31100248"
+                        + "ff3f10051a020001280130013a290a200a017410011a060a026e3110011a060a026e32100320ac0228044080"
+                        + "4048ff7f10051a0100200040044a1b0a150804120174180122026e312a026e3238024007603c100518005220"
+                        + "0a1c0803120174180122026e312a026e323802400a5a0377687960286832100558016002");
+    }
+
+    @Test
+    void fieldsOfANewerReleaseSurviveAChange() throws IOException {
+        var field = UnknownFieldSet.Field.newBuilder().addVarint(7).build();
+        var unknown = UnknownFieldSet.newBuilder().addField(999, field).build();
+        var newer = TopologyCodec.record(withEveryField()).toBuilder().setUnknownFields(unknown);
+        newer.getNodesBuilder(0).setUnknownFields(unknown).getNodeBuilder().setUnknownFields(unknown);
+        newer.getTablesBuilder(0).setUnknownFields(unknown).getTableBuilder().setUnknownFields(unknown);
+        newer.getPartitionsBuilder(0)
+                .setUnknownFields(unknown)
+                .getPartitionBuilder()
+                .setUnknownFields(unknown);
+        Topology read = TopologyCodec.decode(
+                new DeflaterInputStream(newer.build().toByteString().newInput()).readAllBytes());
+
+        Topology changed = read.toBuilder()
+                .put(read.node(N1).orElseThrow().withWeight(5))
+                .put(read.table("t").orElseThrow().withLearners("y", 1))
+                .update(TABLE.partition(0), partition -> partition.withPrimary(new Primary(new Term(9), N1)))
+                .build();
+
+        var written = TopologyCodec.record(changed);
+        assertThat(List.of(
+                        written,
+                        written.getNodes(0),
+                        written.getNodes(0).getNode(),
+                        written.getTables(0),
+                        written.getTables(0).getTable(),
+                        written.getPartitions(0),
+                        written.getPartitions(0).getPartition()))
+                .allSatisfy(record -> assertThat(record.getUnknownFields()).isEqualTo(unknown));
     }
 
     @Test
@@ -148,10 +182,12 @@ class TopologyCodecTest {
                         .end(Move.begun(3, plan, 40), Move.Outcome.FAILED, "why", 50)
                         .begin(Move.begun(4, plan, 60).cancelled().withReplicasBefore(OptionalInt.of(0)))
                         .pauseBalancing(true)
+                        .setClusterVersion(2)
                         .build();
     }
 
     private static NodeInfo node(String id) {
-        return NodeInfo.unregistered(new NodeId(id), "i-" + id, "h", 1, 2, 3, "z", 1);
+        return NodeInfo.unregistered(new NodeId(id), "i-" + id, "h", 1, 2, 3, "z", 1)
+                .withRelease(new Release("r", 1, 2));
     }
 }

@@ -27,11 +27,14 @@ import io.aitta.proto.v1.DiffTopologyResponse;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.DropTableResponse;
+import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.GetUpgradeStatusRequest;
+import io.aitta.proto.v1.GetUpgradeStatusResponse;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.ListNodesRequest;
@@ -254,6 +257,16 @@ record AdminService(
     @Override
     public CompletionStage<ChangeUserResponse> revokeUser(RevokeUserRequest request) {
         return users.change(request, request.getName(), call);
+    }
+
+    @Override
+    public CompletionStage<GetUpgradeStatusResponse> getUpgradeStatus(GetUpgradeStatusRequest request) {
+        return nodes.upgradeStatus();
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> finalizeUpgrade(FinalizeUpgradeRequest request) {
+        return commands.change(request, call);
     }
 
     @Override

@@ -14,6 +14,7 @@ import static io.aitta.proto.v1.CheckKind.CHECK_KIND_ORCHESTRATOR;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_PARTITION;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_REPLICA;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_SPLIT;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_UPGRADE;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_CRITICAL;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_DEGRADED;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
@@ -39,6 +40,7 @@ import io.aitta.proto.v1.Role;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
+import io.aitta.topology.Upgrade;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.balancer.UnmovableReplicas;
 import io.aitta.topology.reconciler.SplitPolicy;
@@ -140,6 +142,7 @@ final class CheckRules {
     private void settled() {
         cluster.nodes().stream().filter(this::affectsReplicas).forEach(this::node);
         orchestrator();
+        cluster.vitals().forEach(this::registration);
         cluster.moves().forEach(this::move);
         cluster.partitions().forEach(this::partition);
     }
@@ -153,6 +156,7 @@ final class CheckRules {
         epochs();
         clocks();
         balancing();
+        upgrade();
         cluster.topology().tables().forEach(this::splits);
         cluster.reports().nodes().forEach(this::expiry);
     }
@@ -349,6 +353,34 @@ final class CheckRules {
                     "",
                     "the orchestrator has not planned the moves for epoch "
                             + cluster.topology().epoch() + " yet");
+        }
+    }
+
+    /** Otherwise an upgrade could be finalized by the release that a node ran before its restart. */
+    private void registration(NodeVitals vitals) {
+        cluster.topology()
+                .node(new NodeId(vitals.getNode()))
+                .filter(node -> !vitals.getRelease().isEmpty()
+                        && !vitals.getRelease().equals(node.release().name()))
+                .ifPresent(node -> about(
+                        CHECK_VERDICT_HEALTHY,
+                        CHECK_KIND_UPGRADE,
+                        vitals.getNode(),
+                        "has not registered its release " + vitals.getRelease() + " yet"));
+    }
+
+    private void upgrade() {
+        var upgrade = new Upgrade(cluster.topology());
+        upgrade.mixedReleases()
+                .ifPresent(releases -> add(
+                        CHECK_VERDICT_HEALTHY, CHECK_KIND_UPGRADE, "the nodes run different releases: " + releases));
+        int target = upgrade.targetVersion();
+        if (target > cluster.topology().clusterVersion() && upgrade.isSupportedByAll(target)) {
+            add(
+                    CHECK_VERDICT_HEALTHY,
+                    CHECK_KIND_UPGRADE,
+                    "the upgrade to cluster version " + target + " is not finalized, so its features are disabled. When"
+                            + " you no longer need a downgrade, run 'aitta upgrade finalize'");
         }
     }
 

@@ -99,6 +99,7 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
         var health = held.stream().map(Replica::getState).toList();
         return status.setNode(node.getId())
                 .setState(node.getState())
+                .setRelease(node.getRelease())
                 .setPrimaries(count(held, Role.ROLE_PRIMARY))
                 .setSecondaries(count(held, Role.ROLE_SECONDARY))
                 .setLearners(count(held, Role.ROLE_LEARNER))

@@ -61,6 +61,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
             var report = new InfoReport(request.getTable(), LivePartition.all(topology, wanted, reports), loads);
             var response = GetInfoResponse.newBuilder()
                     .setEpoch(topology.epoch().value())
+                    .setClusterVersion(topology.knownClusterVersion())
                     .setWallTimeMillis(System.currentTimeMillis())
                     .setTraffic(report.traffic());
             MinorityView.of(

@@ -12,6 +12,7 @@ import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribeNodeResponse;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.GetUpgradeStatusResponse;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListNodesResponse;
 import io.aitta.proto.v1.Node;
@@ -22,8 +23,10 @@ import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Rejection;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.Topology;
+import io.aitta.topology.Upgrade;
 import io.aitta.topology.balancer.UnmovableReplicas;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -72,6 +75,26 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
                         .setState(NodeState.NODE_STATE_REMOVED)
                         .build())
                 .toList();
+    }
+
+    CompletionStage<GetUpgradeStatusResponse> upgradeStatus() {
+        Topology topology = view.current();
+        if (topology.knownClusterVersion() == 0) {
+            throw ApiException.of(ErrorReason.NO_ORCHESTRATOR, "this node has not received the topology yet");
+        }
+        var upgrade = new Upgrade(topology);
+        int target = upgrade.targetVersion();
+        return CompletableFuture.completedFuture(GetUpgradeStatusResponse.newBuilder()
+                .setEpoch(topology.epoch().value())
+                .setClusterVersion(topology.clusterVersion())
+                .setTargetVersion(target)
+                .setObstacle(upgrade.obstacleTo(target, live.health().up())
+                        .map(Rejection::message)
+                        .orElse(""))
+                .addAllNodes(messages.current().getNodesList().stream()
+                        .filter(node -> node.getState() != NodeState.NODE_STATE_JOINING)
+                        .toList())
+                .build());
     }
 
     CompletionStage<DescribeNodeResponse> describeNode(DescribeNodeRequest request, Call call) {

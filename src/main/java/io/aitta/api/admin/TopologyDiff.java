@@ -29,6 +29,7 @@ public final class TopologyDiff {
                 .setEpoch(now.getEpoch())
                 .setBaseEpoch(base.getEpoch())
                 .setClusterId(now.getClusterId())
+                .setClusterVersion(now.getClusterVersion())
                 .setOrchestratorNode(now.getOrchestratorNode())
                 .setBalancingPaused(now.getBalancingPaused());
         Map<String, Node> nodes = by(base.getNodesList(), Node::getId);

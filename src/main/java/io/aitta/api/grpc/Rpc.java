@@ -42,6 +42,8 @@ final class Rpc {
 
     private final Function<Call, ?> service;
     private final MethodHandle javaMethod;
+    /** False for standard services, such as the health check. */
+    private final boolean isOwnApi;
 
     private Rpc(MethodDescriptor method, Class<?> generated, Function<Call, ?> service, RequestRecorder recorder) {
         this.method = method;
@@ -49,6 +51,7 @@ final class Rpc {
         this.operation = recorder.operation(method);
         this.table = method.getInputType().findFieldByName("table");
         this.service = service;
+        this.isOwnApi = method.getFile().getPackage().startsWith("aitta.");
         Method declared = Arrays.stream(generated.getMethods())
                 .filter(candidate -> candidate.getName().equalsIgnoreCase(method.getName()))
                 .collect(MoreCollectors.onlyElement());
@@ -116,9 +119,12 @@ final class Rpc {
         return (Source<? extends Message, NotUsed>) invoke(request, call);
     }
 
-    private Object invoke(Object request, Call call) {
+    private Object invoke(Message request, Call call) {
+        if (isOwnApi) {
+            UnknownFields.reject(request);
+        }
         try {
-            return (Object) javaMethod.invokeExact((Object) service.apply(call), request);
+            return (Object) javaMethod.invokeExact((Object) service.apply(call), (Object) request);
         } catch (RuntimeException | Error failure) {
             throw failure;
         } catch (Throwable checked) {

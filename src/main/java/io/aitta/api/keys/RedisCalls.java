@@ -101,9 +101,15 @@ public record RedisCalls(
                 .thenCompose(resolved -> send(resolved, table, request, call))
                 .exceptionally(failure -> {
                     throw failure.getCause() instanceof RedisException error
-                            ? invalid(Ascii.truncate(error.getMessage(), MAX_ERROR_LENGTH, "..."))
+                            ? rejected(error)
                             : ApiException.of(failure);
                 });
+    }
+
+    private static ApiException rejected(RedisException error) {
+        return error.reason() == ErrorReason.UPGRADE_NOT_FINALIZED
+                ? ApiException.of(error.reason(), error.withoutCode())
+                : invalid(Ascii.truncate(error.getMessage(), MAX_ERROR_LENGTH, "..."));
     }
 
     private CompletionStage<RedisCommand> resolve(DataCommand command, ExecuteRequest request, Call call) {

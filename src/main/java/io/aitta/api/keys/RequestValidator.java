@@ -44,6 +44,7 @@ public record RequestValidator(LimitSettings limits) {
                 .setMaxValueBytes(maxValueBytes(table))
                 .setMaxRequestBytes(limits.requestBytes())
                 .setSharded(table.isSharded())
+                .setClusterVersion(table.clusterVersion())
                 .build();
     }
 

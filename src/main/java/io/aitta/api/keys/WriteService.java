@@ -7,6 +7,7 @@ import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.common.Feature;
 import io.aitta.kv.GrpcWrite;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess;
@@ -61,6 +62,13 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         @Override
         public void transactionSize(long parts) {
             validator.transactionSize(parts);
+        }
+
+        @Override
+        public void feature(Feature feature, String field) {
+            if (!feature.isEnabledAt(table.clusterVersion())) {
+                reject(ErrorReason.UPGRADE_NOT_FINALIZED, field, feature.notEnabled("'" + field + "'"));
+            }
         }
 
         @Override

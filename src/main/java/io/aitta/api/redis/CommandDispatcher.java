@@ -5,6 +5,7 @@ import io.aitta.api.RequestContext;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.redis.Command.Right;
 import io.aitta.common.KeyHash;
+import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.metrics.RequestMetrics;
@@ -148,6 +149,7 @@ final class CommandDispatcher {
                 throw new RedisException("ERR Command not allowed inside a transaction");
             }
             if (client.isInTransaction() && !command.controlsTransaction()) {
+                requireEnabled(command);
                 // Only EXEC knows its table, so quotas and monitors wait until then.
                 client.queue(request);
                 return isSelect(request) ? Databases.afterCreating(request, () -> Reply.QUEUED) : Reply.QUEUED;
@@ -188,6 +190,13 @@ final class CommandDispatcher {
         }
         services.tracking().beforeRead(request, request);
         return plan;
+    }
+
+    /** Fails the whole transaction, as the unknown command does on a node of an older release. */
+    private void requireEnabled(Command command) {
+        DataCommands.find(command.name())
+                .ifPresent(data -> data.requireEnabledAt(
+                        services.node().topology().current().getClusterVersion()));
     }
 
     /** Redirects a cluster-mode client to the primary, if all keys are in one partition. */

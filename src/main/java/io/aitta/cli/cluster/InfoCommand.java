@@ -83,6 +83,7 @@ final class InfoCommand extends AdminCliCommand {
                 .column("REPLICAS", node -> node.getPrimaries() + node.getSecondaries() + node.getLearners())
                 .column("MAX LAG", responded(NodeStatus::getMaxLag))
                 .column("UP FOR", responded(node -> Durations.formatUptime(node.getUptimeMillis())))
+                .column("RELEASE", NodeStatus::getRelease)
                 .of(info.getNodesList());
         return MajorityView.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables + "\n" + nodes;
     }
@@ -98,7 +99,7 @@ final class InfoCommand extends AdminCliCommand {
                 info.getNodesList().stream().filter(NodeStatus::getResponded).count();
         return "epoch " + info.getEpoch() + ", " + responded + " of " + info.getNodesCount() + " nodes responded, "
                 + rate(all.getReadsPerSecond()) + " reads/s, " + rate(all.getWritesPerSecond()) + " writes/s, "
-                + rate(all.getFailuresPerSecond()) + " failed/s";
+                + rate(all.getFailuresPerSecond()) + " failed/s, cluster version " + info.getClusterVersion();
     }
 
     private static String memory(long residentBytes) {

@@ -29,7 +29,7 @@ final class NodeCommand extends CommandGroup {
     @Command(
             name = "list",
             description = {
-                "Lists all nodes with their state, zone and number of replicas.",
+                "Lists all nodes with their state, zone, number of replicas and release.",
                 "The states are joining (not registered yet), up, unreachable, draining (up, and its "
                         + "replicas are moving to other nodes), down and removed. Text output shortens long host "
                         + "names, JSON does not. A fault of a node, such as a slow disk, is described below the list.",

@@ -1,6 +1,7 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -60,6 +61,7 @@ public final class DataCommand {
     private final Keys keys;
     private final Split split;
     private final Definition definition;
+    private final Feature feature;
 
     /** Null if the command never blocks. */
     private final Function<Arguments, Optional<Blocking>> blocking;
@@ -71,7 +73,8 @@ public final class DataCommand {
             Keys keys,
             Split split,
             Definition definition,
-            Function<Arguments, Optional<Blocking>> blocking) {
+            Function<Arguments, Optional<Blocking>> blocking,
+            Feature feature) {
         this.name = name;
         this.nameBytes = ByteString.copyFromUtf8(name);
         this.arity = arity;
@@ -80,6 +83,7 @@ public final class DataCommand {
         this.split = split;
         this.definition = definition;
         this.blocking = blocking;
+        this.feature = feature;
     }
 
     /** In lower case. */
@@ -130,6 +134,11 @@ public final class DataCommand {
                 .build();
     }
 
+    /** @throws RedisException if the command needs a higher cluster version */
+    public void requireEnabledAt(int clusterVersion) {
+        RedisException.requireEnabled(feature, clusterVersion, name);
+    }
+
     /** @throws RedisException if the arguments are invalid, whatever the keys hold */
     public void check(RedisCommand command, TableSettings table, long nowMillis) {
         prepare(command, table, nowMillis, false, null, bytes -> {});
@@ -142,6 +151,7 @@ public final class DataCommand {
             boolean isNested,
             ReplyPacker packer,
             LongConsumer memory) {
+        requireEnabledAt(table.getClusterVersion());
         var call = new Invocation(name, command, table, nowMillis, isNested, packer, memory);
         if (!call.hasArity(arity)) {
             throw call.wrongArity();

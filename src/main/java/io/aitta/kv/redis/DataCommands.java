@@ -4,6 +4,7 @@ import static io.aitta.kv.redis.DataCommand.Access.GROW;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -24,7 +25,7 @@ public final class DataCommands {
     private static final Map<ByteString, DataCommand> COMMANDS = new HashMap<>();
 
     static {
-        var registry = new Registry(COMMANDS);
+        var registry = new Registry(COMMANDS, Feature.BASE);
         ScriptCall.register(registry);
         StreamCommands.register(registry);
         DumpCommands.register(registry);
@@ -56,6 +57,11 @@ public final class DataCommands {
     /** @param name of a command that exists, in lower case */
     public static DataCommand named(String name) {
         return Objects.requireNonNull(COMMANDS.get(ByteString.copyFromUtf8(name)), name);
+    }
+
+    /** @param name in lower case */
+    public static Optional<DataCommand> find(String name) {
+        return Optional.ofNullable(COMMANDS.get(ByteString.copyFromUtf8(name)));
     }
 
     /** Null if there is no such command. */

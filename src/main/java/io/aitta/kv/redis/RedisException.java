@@ -1,5 +1,6 @@
 package io.aitta.kv.redis;
 
+import io.aitta.common.Feature;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Locale;
 
@@ -35,6 +36,13 @@ public final class RedisException extends RuntimeException {
         return new RedisException("ERR wrong number of arguments for '" + name + "' command");
     }
 
+    /** @param word the command or option that needs the feature */
+    static void requireEnabled(Feature feature, int clusterVersion, String word) {
+        if (!feature.isEnabledAt(clusterVersion)) {
+            throw new RedisException(ErrorReason.UPGRADE_NOT_FINALIZED, CODE + feature.notEnabled("'" + word + "'"));
+        }
+    }
+
     /** @param what names the part that is too large, such as {@code key} */
     public static RedisException tooLarge(String what, int limit) {
         return limit(String.format(Locale.ROOT, "%s exceeds maximum allowed size (%,d bytes)", what, limit));
@@ -67,7 +75,7 @@ public final class RedisException extends RuntimeException {
         return reason == ErrorReason.REQUEST_TOO_LARGE || reason == ErrorReason.RESPONSE_TOO_LARGE;
     }
 
-    /** The message of a {@link #limit}. */
+    /** The message of an error whose code is ERR, such as a {@link #limit}. */
     public String withoutCode() {
         return getMessage().substring(CODE.length());
     }

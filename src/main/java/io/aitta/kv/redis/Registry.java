@@ -1,6 +1,7 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.redis.DataCommand.Access;
 import io.aitta.kv.redis.DataCommand.Definition;
 import io.aitta.kv.redis.DataCommand.Split;
@@ -9,13 +10,18 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /** Collects the commands of each data type. {@link DataCommand} explains the parameters. */
-record Registry(Map<ByteString, DataCommand> commands) {
+record Registry(Map<ByteString, DataCommand> commands, Feature feature) {
+    /** The registry for commands that are newer than the first release. */
+    Registry since(Feature newer) {
+        return new Registry(commands, newer);
+    }
+
     void add(String name, int arity, Access access, Keys keys, Definition definition) {
         add(name, arity, access, keys, Split.NEVER, definition);
     }
 
     void add(String name, int arity, Access access, Keys keys, Split split, Definition definition) {
-        add(new DataCommand(name, arity, access, keys, split, definition, null));
+        add(new DataCommand(name, arity, access, keys, split, definition, null, feature));
     }
 
     /** @param blocking gets arguments that {@code attempt} has accepted; returns empty if this call does not block */
@@ -26,7 +32,7 @@ record Registry(Map<ByteString, DataCommand> commands) {
             Keys keys,
             Definition attempt,
             Function<Arguments, Optional<Blocking>> blocking) {
-        add(new DataCommand(name, arity, access, keys, Split.NEVER, attempt, blocking));
+        add(new DataCommand(name, arity, access, keys, Split.NEVER, attempt, blocking, feature));
     }
 
     private void add(DataCommand command) {

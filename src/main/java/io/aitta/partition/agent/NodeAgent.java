@@ -2,6 +2,7 @@ package io.aitta.partition.agent;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.common.round.RoundExecutor;
 import io.aitta.config.CborMessage;
 import io.aitta.metrics.LoadHistory;
@@ -282,6 +283,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         var vitals = NodeVitals.newBuilder()
                 .setNode(self.value())
                 .setResponded(true)
+                .setRelease(Release.CURRENT.name())
                 .addAllCertificates(node.certificates().get())
                 .setEpoch(node.topology().get().epoch().value());
         node.disks().get().forEach(disk -> vitals.addDisksBuilder()

@@ -22,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,7 +49,7 @@ final class OutboundConnection {
     private static final Queued HEARTBEAT = new Queued(null, 0);
 
     /** @param source the local address; null means any */
-    record Dialer(InetSocketAddress source, Optional<NodeTls> tls, HealthMonitor health) {}
+    record Dialer(InetSocketAddress source, Optional<NodeTls> tls, HealthMonitor health, IntSupplier clusterVersion) {}
 
     final String host;
     final int port;
@@ -162,11 +163,15 @@ final class OutboundConnection {
         PeerFrames.write(
                 out,
                 Type.GREETING,
-                greeting.toBuilder().setChannel(channel).build().toByteArray());
+                greeting.toBuilder()
+                        .setChannel(channel)
+                        .setClusterVersion(dialer.clusterVersion().getAsInt())
+                        .build()
+                        .toByteArray());
         PeerFrames.pad(out, PeerFrames.GREETING_PADDING);
         out.flush();
         if (new DataInputStream(secured.getInputStream()).readInt() != PeerFrames.MAGIC) {
-            throw new ProtocolException("the server at this address is not an Aitta node of this version");
+            throw new ProtocolException("the server at this address is not an Aitta node");
         }
         return secured;
     }

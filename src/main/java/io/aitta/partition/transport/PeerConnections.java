@@ -2,6 +2,7 @@ package io.aitta.partition.transport;
 
 import com.google.common.primitives.Ints;
 import io.aitta.common.NodeId;
+import io.aitta.common.Release;
 import io.aitta.health.HealthMonitor;
 import io.aitta.health.Heartbeat;
 import io.aitta.partition.transport.PeerFrames.Type;
@@ -264,8 +265,11 @@ public final class PeerConnections implements AutoCloseable {
                     .setProcess(health.process())
                     .setHost(identity.host())
                     .setPort(port())
+                    .setRelease(Release.CURRENT.name())
+                    .setMinClusterVersion(Release.CURRENT.minVersion())
+                    .setMaxClusterVersion(Release.CURRENT.maxVersion())
                     .build();
-            var dialer = new OutboundConnection.Dialer(source, tls, health);
+            var dialer = new OutboundConnection.Dialer(source, tls, health, this::clusterVersion);
             outbound.put(node, new OutboundConnection(node, host, port, greeting, dialer));
             withData(all -> all.add(node));
         }
@@ -307,6 +311,7 @@ public final class PeerConnections implements AutoCloseable {
             if (!isAcceptable(greeting)) {
                 return;
             }
+            requireCommonVersion(greeting);
             if (greeting.getChannel() == PeerGreeting.Channel.REPLICATION) {
                 secured.getOutputStream().write(Ints.toByteArray(PeerFrames.MAGIC));
                 var in = new DataInputStream(new BufferedInputStream(secured.getInputStream(), BUFFER_BYTES));
@@ -327,7 +332,7 @@ public final class PeerConnections implements AutoCloseable {
 
     private static PeerGreeting readGreeting(DataInputStream in) throws IOException {
         if (in.readInt() != PeerFrames.MAGIC) {
-            throw new ProtocolException("the other side is not an Aitta node of this version");
+            throw new ProtocolException("the other side is not an Aitta node");
         }
         var greeting = PeerGreeting.parseFrom(PeerFrames.read(in, Type.GREETING));
         PeerFrames.read(in, Type.PADDING);
@@ -355,6 +360,23 @@ public final class PeerConnections implements AutoCloseable {
                 && (connected == null || connected.process() == greeting.getProcess());
     }
 
+    private int clusterVersion() {
+        return identity.topology().get().knownClusterVersion();
+    }
+
+    /** Nodes of different releases may be connected, if both support the highest cluster version that either knows. */
+    private void requireCommonVersion(PeerGreeting greeting) throws ProtocolException {
+        int version = Math.max(greeting.getClusterVersion(), clusterVersion());
+        var theirs =
+                new Release(greeting.getRelease(), greeting.getMinClusterVersion(), greeting.getMaxClusterVersion());
+        if (version > 0 && !(theirs.supports(version) && Release.CURRENT.supports(version))) {
+            throw new ProtocolException("the cluster version is " + version + ". Node " + greeting.getFromNode()
+                    + " runs release " + theirs.name() + ", which supports " + theirs.versions()
+                    + ", and this node runs "
+                    + Release.CURRENT.name() + ", which supports " + Release.CURRENT.versions());
+        }
+    }
+
     private void receive(PeerGreeting greeting, Socket socket, DataInputStream in) throws IOException {
         var node = new NodeId(greeting.getFromNode());
         // After a pause, the backlog has connections that their sender abandoned long ago. They close before the first
@@ -371,6 +393,8 @@ public final class PeerConnections implements AutoCloseable {
             dial(node, greeting.getHost(), greeting.getPort());
             heard(node, connection, first);
             while (!isClosed) {
+                // The upgrade may have been finalized just after a downgraded node has connected.
+                requireCommonVersion(greeting);
                 receiveFrame(node, connection, in);
             }
         } catch (SocketTimeoutException silence) {

@@ -16,7 +16,7 @@ import java.net.ProtocolException;
  * being reopened, instead of passing the heartbeats and losing the writes.
  */
 final class PeerFrames {
-    /** "AIT" and the version of the protocol. */
+    /** The same in all releases: the greeting says which cluster versions a node supports. */
     static final int MAGIC = 0x41495403;
 
     /** A greeting is larger than a jumbo frame. */

@@ -5,6 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
@@ -14,6 +15,7 @@ import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.ByAdmin;
+import io.aitta.topology.Upgrade;
 import io.aitta.topology.balancer.UnmovableReplicas;
 import java.util.List;
 import java.util.Optional;
@@ -29,10 +31,14 @@ final class NodeRules {
         rules.add(DrainNodeRequest.class, NodeRules::drain);
         rules.add(UndrainNodeRequest.class, NodeRules::undrain);
         rules.add(RemoveNodeRequest.class, NodeRules::remove);
+        rules.add(FinalizeUpgradeRequest.class, NodeRules::finalizeUpgrade);
     }
 
     static TopologyBuilder register(Topology topology, TopologyCommand.RegisterNode register) {
         NodeInfo node = register.node();
+        node.release().problemWith("the cluster", topology.clusterVersion()).ifPresent(problem -> {
+            throw new Validation.Rejected(ErrorReason.UNSUPPORTED_VERSION, problem);
+        });
         for (RemovedNodeRecord removed : topology.removed()) {
             Validation.rejectIf(
                     removed.getIncarnation().equals(node.incarnation()),
@@ -51,7 +57,13 @@ final class NodeRules {
                 TopologyState.nodeIdInUse(node.id()));
         var changed = node.withOverridesOf(known);
         var next = topology.toBuilder();
-        if (!changed.equals(known)) {
+        if (!changed.release().equals(known.release())) {
+            next.put(changed)
+                    .describe(
+                            "node %s runs release %s",
+                            node.id(), changed.release().name());
+        }
+        if (!changed.withRelease(known.release()).equals(known)) {
             next.put(changed).describe("node %s changed its address, zone or weight", Descriptions.of(changed));
         }
         return withBalance(topology, next, affectsBalance(known, changed));
@@ -173,6 +185,27 @@ final class NodeRules {
                 "node " + id + " alone holds the topology (table '_meta'); without it the cluster cannot be changed any"
                         + " more: start it again");
         return overridden(topology, node, node.declaredLost());
+    }
+
+    /**
+     * Registrations and this command are decided one after the other. So if a node is downgraded meanwhile, either the
+     * command or the node is rejected.
+     */
+    private static TopologyBuilder finalizeUpgrade(Topology topology, FinalizeUpgradeRequest request, ByAdmin now) {
+        int version = request.getClusterVersion();
+        Validation.rejectField(
+                version < 1,
+                ErrorReason.BAD_OPTION,
+                "cluster_version",
+                Integer.toUnsignedString(version)
+                        + " is not a cluster version; 'aitta upgrade status' prints the next one");
+        new Upgrade(topology).obstacleTo(version, now.up()).ifPresent(obstacle -> {
+            throw new Validation.Rejected(obstacle.reason(), obstacle.message());
+        });
+        var next = topology.toBuilder();
+        return version == topology.clusterVersion()
+                ? next
+                : next.setClusterVersion(version).describe("the upgrade to cluster version %d was finalized", version);
     }
 
     // ---- what follows -------------------------------------------------------------------------------------------

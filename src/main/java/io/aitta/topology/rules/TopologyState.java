@@ -103,7 +103,13 @@ public final class TopologyState {
         if (topology.epoch().isNewerThan(Epoch.ZERO)) {
             throw new IllegalArgumentException("cluster '" + topology.clusterId() + "' is bootstrapped already");
         }
-        var withNodes = new Topology(Epoch.ZERO, bootstrap.clusterId(), bootstrap.nodes(), Map.of());
+        var withNodes = new Topology(Epoch.ZERO, bootstrap.clusterId(), bootstrap.nodes(), Map.of())
+                .toBuilder()
+                        .setClusterVersion(bootstrap.nodes().stream()
+                                .mapToInt(node -> node.release().maxVersion())
+                                .min()
+                                .orElseThrow())
+                        .preview();
         var next = withNodes.toBuilder().describe("cluster %s was bootstrapped", bootstrap.clusterId());
         bootstrap.nodes().forEach(node -> NodeRules.add(next, node));
         TableRules.add(

@@ -1,5 +1,6 @@
 package io.aitta.topology.rules;
 
+import io.aitta.common.Feature;
 import io.aitta.common.Names;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -56,6 +57,20 @@ final class Validation {
         if (wrong) {
             throw new Rejected(new Rejection(reason, message, Optional.of(field)));
         }
+    }
+
+    /**
+     * Like an invalid field, this is rejected by the node that receives the request: the orchestrator may run an older
+     * release, which could not decode the command, or would ignore the field.
+     *
+     * @param field the one that needs the feature; for a whole command, its name
+     */
+    static void requireFeature(Topology topology, Feature feature, String field) {
+        rejectField(
+                !feature.isEnabledAt(topology.clusterVersion()),
+                ErrorReason.UPGRADE_NOT_FINALIZED,
+                field,
+                feature.notEnabled("'" + field + "'"));
     }
 
     /** Accepts the names of system tables too. */

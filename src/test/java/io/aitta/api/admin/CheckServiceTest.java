@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.Fault;
 import io.aitta.orchestrator.OrchestratorReply;
@@ -131,6 +132,32 @@ class CheckServiceTest {
         assertThat(beforeRestart()).isEmpty();
         planAge = 1;
         assertThat(beforeRestart()).singleElement().asString().contains("has not planned the moves for epoch");
+    }
+
+    @Test
+    void an_upgrade_is_advice_and_does_not_block_a_restart() {
+        upgrade("n001");
+        assertThat(onlyFinding().getMessage())
+                .isEqualTo("the nodes run different releases: " + Release.CURRENT.name()
+                        + " on n002, n003 and next on n001");
+        assertThat(beforeRestart()).isEmpty();
+
+        upgrade("n002");
+        upgrade("n003");
+        assertThat(onlyFinding().getMessage()).startsWith("the upgrade to cluster version 99 is not finalized");
+        assertThat(check(ONE_LOOK_MILLIS).getVerdict()).isEqualTo(CheckVerdict.CHECK_VERDICT_HEALTHY);
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    @Test
+    void a_restart_is_not_over_until_the_node_has_registered_its_release() {
+        nodes.report(new NodeId("n001"), report -> report.getVitalsBuilder().setRelease("next"));
+        assertThat(beforeRestart()).containsExactly("node n001 has not registered its release next yet");
+    }
+
+    private void upgrade(String node) {
+        var upgraded = view.current().node(new NodeId(node)).orElseThrow().withRelease(new Release("next", 1, 99));
+        view = TestViews.of(view.current().toBuilder().put(upgraded).preview());
     }
 
     @Test

@@ -22,6 +22,7 @@ import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -66,6 +67,7 @@ class AdminRejectionsTest {
             "PauseBalancing",
             "CheckCluster",
             "ListNodes",
+            "GetUpgradeStatus",
             "ListTables",
             "ListUsers",
             "DescribeTable",
@@ -104,6 +106,7 @@ class AdminRejectionsTest {
                         "BAD_OPTION",
                         "replacement",
                         "name another one"),
+                no(FinalizeUpgradeRequest.newBuilder(), "BAD_OPTION", "cluster_version", "0 is not a cluster version"),
                 no(UndrainNodeRequest.newBuilder(), "NODE_NOT_FOUND", "node", "no node is named"),
                 no(RemoveNodeRequest.newBuilder().setForce(true), "NODE_NOT_FOUND", "node", "no node is named"),
                 no(

@@ -41,6 +41,7 @@ class InfoCommandsTest extends SingleNodeFixture {
                 GetInfoRequest.class,
                 GetInfoResponse.newBuilder()
                         .setEpoch(9)
+                        .setClusterVersion(1)
                         .setTraffic(TRAFFIC)
                         .addTables(TableStatus.newBuilder()
                                 .setTable("users")
@@ -52,6 +53,7 @@ class InfoCommandsTest extends SingleNodeFixture {
                                 .setReplicasDown(1))
                         .addNodes(NodeStatus.newBuilder()
                                 .setNode("n1")
+                                .setRelease("0.1.0")
                                 .setState(NodeState.NODE_STATE_UP)
                                 .setResponded(true)
                                 .setTraffic(TRAFFIC)
@@ -78,14 +80,14 @@ class InfoCommandsTest extends SingleNodeFixture {
         shell.run("info")
                 .prints(
                         """
-                        epoch 9, 1 of 2 nodes responded, 1234 reads/s, 2.3 writes/s, 0 failed/s
+                        epoch 9, 1 of 2 nodes responded, 1234 reads/s, 2.3 writes/s, 0 failed/s, cluster version 1
 
                         TABLE  READS/S  P50 P99 MS  WRITES/S  P50 P99 MS  FAILED/S  SIZE     PARTITIONS  MAX LAG  TROUBLE
                         users     1234  0.4 3.2     2.3       -                  0  3.0 MiB          16        7  2 with too few voters, 1 replicas down
 
-                        NODE  STATE  READS/S  WRITES/S  FAILED/S  KEYS READ/S  OPS/S  CPU    MEMORY   STORE    BINLOGS  DISK FREE           PRIMARIES  REPLICAS  MAX LAG  UP FOR
-                        n1    up     1234     2.3       0         0            0      125 %  1.5 GiB  2.0 MiB  512 B    4.0 GiB of 8.0 GiB          6        16  0        1m1s
-                        n2    down   -        -         -         -            -      -      -        -        -        -                           0        16  -        -
+                        NODE  STATE  READS/S  WRITES/S  FAILED/S  KEYS READ/S  OPS/S  CPU    MEMORY   STORE    BINLOGS  DISK FREE           PRIMARIES  REPLICAS  MAX LAG  UP FOR  RELEASE
+                        n1    up     1234     2.3       0         0            0      125 %  1.5 GiB  2.0 MiB  512 B    4.0 GiB of 8.0 GiB          6        16  0        1m1s    0.1.0
+                        n2    down   -        -         -         -            -      -      -        -        -        -                           0        16  -        -       -
                         """);
     }
 

@@ -70,6 +70,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                 .setHttpEndpoint("192.168.100.101:7402")
                 .setPrimaries(16)
                 .setSecondaries(32)
+                .setRelease("0.1.0")
                 .build();
     }
 
@@ -91,12 +92,12 @@ class LiveCommandsTest extends SingleNodeFixture {
         shell.run("node", "list")
                 .prints(
                         """
-                NODE  STATE        ZONE  WEIGHT  GRPC                  PRIMARIES  SECONDARIES  LEARNERS  NOTE
-                n1    up           west     100  192.168.100.101:7400         16           32         0  -
-                n2    draining     west     100  192.168.100.101:7400         16           32         0  to n4
-                n3    unreachable  west     100  192.168.100.101:7400         16           32         0  draining
-                n4    joining      west     100  192.168.100.101:7400         16           32         0  -
-                n5    down         west     100  192.168.100.101:7400         16           32         0  lost
+                NODE  STATE        ZONE  WEIGHT  GRPC                  PRIMARIES  REPLICAS  RELEASE  NOTE
+                n1    up           west     100  192.168.100.101:7400         16        48  0.1.0    -
+                n2    draining     west     100  192.168.100.101:7400         16        48  0.1.0    to n4
+                n3    unreachable  west     100  192.168.100.101:7400         16        48  0.1.0    draining
+                n4    joining      west     100  192.168.100.101:7400         16        48  0.1.0    -
+                n5    down         west     100  192.168.100.101:7400         16        48  0.1.0    lost
                 """);
     }
 
@@ -113,9 +114,9 @@ class LiveCommandsTest extends SingleNodeFixture {
         var result = shell.run("node", "list");
         result.prints(
                 """
-                NODE     STATE        ZONE  WEIGHT  GRPC           PRIMARIES  SECONDARIES  LEARNERS  NOTE
-                aitta-0  unreachable  west     100  aitta-0…:7400         16           32         0  draining
-                aitta-1  unreachable  west     100  aitta-1…:7400         16           32         0  draining
+                NODE     STATE        ZONE  WEIGHT  GRPC           PRIMARIES  REPLICAS  RELEASE  NOTE
+                aitta-0  unreachable  west     100  aitta-0…:7400         16        48  0.1.0    draining
+                aitta-1  unreachable  west     100  aitta-1…:7400         16        48  0.1.0    draining
                 """);
         assertThat(result.out().lines()).allMatch(line -> line.length() <= 100);
         assertThat(shell.run("-o", "json", "node", "list").out())
@@ -148,6 +149,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                         """
                 node      n1
                 state     up
+                release   0.1.0
                 zone      west
                 weight    100
                 clients   192.168.100.101:7400

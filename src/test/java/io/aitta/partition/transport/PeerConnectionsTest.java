@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.health.ClusterHealth.Member;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.Fault;
@@ -167,6 +168,19 @@ class PeerConnectionsTest {
         one.sees(one.member(), two.member());
         awaitRejected(one);
         assertThat(two.health().heartbeatFor(N1).hearsYou()).isFalse();
+    }
+
+    @Test
+    void aConnectionIsClosedWhenTheClusterVersionBecomesTooHighForItsNodes() throws Exception {
+        topology = topologyWith("directory-of-");
+        var one = open(N1, 1);
+        var two = open(N2, 2);
+        connect(one, two);
+        topology = topology.toBuilder()
+                .setClusterVersion(Release.CURRENT.maxVersion() + 1)
+                .build();
+        Await.until("n1 is lost", Duration.ofSeconds(10), () -> !two.health().isConnected(N1));
+        awaitRejected(one);
     }
 
     /** Simulates a blocked port or a stopped process: the operating system accepts the connection, but nobody reads from it. */

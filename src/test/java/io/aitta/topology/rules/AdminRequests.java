@@ -8,6 +8,7 @@ import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.PauseBalancingRequest;
 import io.aitta.proto.v1.RebalanceRequest;
@@ -170,5 +171,9 @@ public final class AdminRequests {
 
     private static String name(Optional<NodeId> node) {
         return node.map(NodeId::value).orElse("");
+    }
+
+    public static FinalizeUpgradeRequest finalizeUpgrade(int version) {
+        return FinalizeUpgradeRequest.newBuilder().setClusterVersion(version).build();
     }
 }

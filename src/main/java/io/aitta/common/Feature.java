@@ -1,0 +1,42 @@
+package io.aitta.common;
+
+import java.util.Arrays;
+
+/**
+ * What each cluster version brings. Anything that an older release could not read or execute is a feature: a command, a
+ * field of a request, a message between nodes, a format on disk. A node uses it only if it {@linkplain #isEnabledAt is
+ * enabled}, and the cluster version is raised only when every node supports it. Until then, old and new releases run
+ * together and can replace each other. CONTRIBUTING.md has the recipe.
+ */
+public enum Feature {
+    /** Everything in release 0.1.0. */
+    BASE(1);
+
+    private final int version;
+
+    Feature(int version) {
+        this.version = version;
+    }
+
+    static int newestVersion() {
+        return Arrays.stream(values())
+                .mapToInt(feature -> feature.version)
+                .max()
+                .orElseThrow();
+    }
+
+    /** @param clusterVersion 0 if it is unknown, which counts as the oldest one that this release supports */
+    public boolean isEnabledAt(int clusterVersion) {
+        return version <= Math.max(clusterVersion, Release.CURRENT.minVersion());
+    }
+
+    /**
+     * The message for a request that needs this feature while it is not enabled.
+     *
+     * @param what the subject of the sentence, such as "the command 'x'"
+     */
+    public String notEnabled(String what) {
+        return what + " needs cluster version " + version
+                + ", and the upgrade to it is not finalized; see 'aitta upgrade" + " status'";
+    }
+}

@@ -1,0 +1,271 @@
+package io.aitta.multijvm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.aitta.Await;
+import io.aitta.cli.Shell;
+import io.aitta.cli.keys.EveryType;
+import io.aitta.common.Release;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Upgrades a cluster to a {@link NextRelease} as docs/UPGRADING.md says, while clients use it. */
+@Timeout(600)
+@Tag("alone")
+class RollingUpgradeIT {
+    private static final Path SCRIPT = Path.of("deploy", "rolling-restart").toAbsolutePath();
+    /** The default deadline of clients. */
+    private static final Duration DEADLINE = Duration.ofSeconds(5);
+
+    private static final Duration LIMIT = Duration.ofMinutes(3);
+    private static final String THIS_NAME = Release.CURRENT.name();
+    private static final Optional<Path> THIS_RELEASE = Optional.empty();
+    private static final String NOT_FINALIZED = "needs cluster version " + NextRelease.VERSION;
+    private static final String IN_SCRIPT = "EVAL return(redis.call('" + NextRelease.COMMAND + "',KEYS[1])) 1 counter";
+
+    @RegisterExtension
+    final Stage stage = new Stage();
+
+    @TempDir
+    Path dir;
+
+    private Cluster cluster;
+    private Shell shell;
+    private Load load;
+    private Optional<Path> nextRelease;
+
+    @Test
+    void noRequestFailsInAnUpgradeADowngradeAndTheFinalization() throws Exception {
+        nextRelease = Optional.of(NextRelease.build(dir));
+        cluster = stage.cluster(Cluster.Plan.of(3)).start();
+        cluster.awaitWhole();
+        shell = new Shell(endpoints());
+        run("table create load --partitions 3 --replicas 3");
+        try (var clients = Load.on(cluster, "load", stage.random(), DEADLINE)) {
+            load = clients;
+            upgradeWithTheScript();
+            allNodesAreUpgradedAndTheFeatureIsDisabled();
+
+            cluster.nodes().forEach(node -> restart(node, THIS_RELEASE));
+            assertThat(run("upgrade status")).contains("nothing to finalize").doesNotContain(NextRelease.NAME);
+            stage.say("downgraded");
+
+            cluster.nodes().forEach(node -> restart(node, nextRelease));
+            finalizingEnablesTheFeature();
+            thisReleaseIsRejected();
+
+            load.awaitProgress();
+            stage.say("%s", load.summary());
+            assertThat(load.failures()).isEmpty();
+            load.verify();
+        }
+    }
+
+    private void upgradeWithTheScript() throws Exception {
+        // This test restarts the nodes, instead of systemd.
+        String restart = "touch " + dir + "/{}.please; until [ -e " + dir + "/{}.done ]; do sleep 0.1; done";
+        var script = script("--endpoints", endpoints(), "--restart", restart);
+        try {
+            for (var node : cluster.nodes()) {
+                Await.until(
+                        () -> node + " is to be restarted: " + output(),
+                        LIMIT,
+                        () -> Files.exists(dir.resolve(node.id + ".please")));
+                if (node == cluster.node(3)) {
+                    theReleasesAreMixed();
+                }
+                stop(node);
+                begin(node, nextRelease);
+                Files.createFile(dir.resolve(node.id + ".done"));
+            }
+            assertThat(script.waitFor()).as(output()).isZero();
+        } finally {
+            script.descendants().forEach(ProcessHandle::destroy);
+            script.destroy();
+        }
+        stage.say("upgraded");
+    }
+
+    /** Only n3 runs this release. */
+    private void theReleasesAreMixed() {
+        assertThat(run("node list")).containsPattern("n2 .* next ").containsPattern("n3 .* " + THIS_NAME);
+        assertThat(shell.runLine("check").out())
+                .contains("different releases: " + THIS_NAME + " on n3 and next on n1, n2");
+        rejected("upgrade finalize --yes", 3, "not supported by release " + THIS_NAME + " on n3");
+        for (String primary : List.of("n1", "n3")) {
+            run("transfer-primary default 0 " + primary);
+            assertThatThrownBy(() -> redis(1, NextRelease.COMMAND + " counter")).hasMessageContaining(NOT_FINALIZED);
+            assertThatThrownBy(() -> redis(3, NextRelease.COMMAND + " counter"))
+                    .hasMessageContaining("unknown command");
+            // Only the primary learns which commands a script sends.
+            for (int node : List.of(1, 3)) {
+                assertThatThrownBy(() -> redis(node, IN_SCRIPT))
+                        .hasMessageFindingMatch(NOT_FINALIZED + "|Unknown Redis command");
+            }
+        }
+        run("wait-healthy");
+    }
+
+    private void allNodesAreUpgradedAndTheFeatureIsDisabled() {
+        assertThat(run("upgrade status")).contains("ready to finalize: every node supports");
+        assertThat(shell.runLine("check").out()).contains("is not finalized").doesNotContain("different releases");
+        rejected("set " + NextRelease.GATED_NAME + " value", 3, NOT_FINALIZED);
+        rejected("node set-zone n1 " + NextRelease.GATED_NAME, 3, NOT_FINALIZED);
+        rejected("redis " + NextRelease.COMMAND + " counter", 3, NOT_FINALIZED);
+        assertThatThrownBy(() -> redis(1, IN_SCRIPT)).hasMessageContaining(NOT_FINALIZED);
+        try (var redis = new EveryType(cluster.node(2).redisAddress())) {
+            redis.run("MULTI");
+            redis.run("INCR counter");
+            assertThatThrownBy(() -> redis.run(NextRelease.COMMAND + " counter"))
+                    .hasMessageContaining(NOT_FINALIZED);
+            assertThatThrownBy(() -> redis.run("EXEC")).hasMessageContaining("EXECABORT");
+        }
+    }
+
+    private void finalizingEnablesTheFeature() {
+        rejected("upgrade finalize", 2, "add --yes");
+        load.beBusy(Duration.ofSeconds(2));
+        assertThat(run("upgrade finalize --yes")).startsWith("the cluster version is now " + NextRelease.VERSION);
+        Await.until(() -> "every node knows the new version", LIMIT, () -> cluster.nodes().stream()
+                .allMatch(node -> cluster.topologyOf(node)
+                        .filter(known -> known.getClusterVersion() == NextRelease.VERSION)
+                        .isPresent()));
+        for (int node = 1; node <= 3; node++) {
+            assertThat(redis(node, NextRelease.COMMAND + " counter")).isEqualTo((long) node);
+        }
+        assertThat(redis(1, IN_SCRIPT)).isEqualTo(4L);
+        run("set " + NextRelease.GATED_NAME + " value");
+        run("node set-zone n1 " + NextRelease.GATED_NAME);
+        assertThat(shell.runLine("check").out()).doesNotContain("upgrade");
+        stage.say("finalized");
+    }
+
+    private void thisReleaseIsRejected() throws IOException {
+        var n3 = cluster.node(3);
+        stop(n3);
+        var files = modificationTimes(n3.dataDir());
+        begin(n3, THIS_RELEASE);
+        assertThat(n3.awaitExit()).isEqualTo(3);
+        assertThat(n3.logTail()).contains("release " + THIS_NAME + " is too old for the data directory");
+        assertThat(modificationTimes(n3.dataDir())).isEqualTo(files);
+        begin(n3, nextRelease);
+        n3.awaitReady();
+
+        var n4 = cluster.create();
+        cluster.forget(n4);
+        begin(n4, THIS_RELEASE);
+        Await.until(() -> "n4 exits: " + n4.logTail(), LIMIT, () -> !n4.isAlive());
+        assertThat(n4.awaitExit()).isEqualTo(3);
+        assertThat(n4.logTail()).contains("release " + THIS_NAME + " is too old for the cluster");
+        assertThat(run("node list")).doesNotContain("n4");
+    }
+
+    private void restart(NodeProcess node, Optional<Path> release) {
+        stop(node);
+        begin(node, release);
+        node.awaitReady();
+        run("wait-healthy");
+    }
+
+    private void stop(NodeProcess node) {
+        load.beBusy(Duration.ofSeconds(2));
+        int loggedBefore = node.log().length();
+        long begin = System.nanoTime();
+        cluster.stop(node);
+        assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(Duration.ofSeconds(15));
+        assertThat(node.log().substring(loggedBefore))
+                .contains("Node " + node.id + " has transferred all its primaries.");
+        Await.until(() -> "no primary is on " + node, LIMIT, () -> cluster.primariesOn(node) == 0);
+        load.awaitProgress();
+    }
+
+    private void begin(NodeProcess node, Optional<Path> release) {
+        node.patchWith(release);
+        cluster.begin(node);
+    }
+
+    private String endpoints() {
+        return cluster.nodes().stream().map(node -> node.endpoint().toString()).collect(Collectors.joining(","));
+    }
+
+    private String run(String line) {
+        var result = shell.runLine("--timeout 2m " + line);
+        assertThat(result.status())
+                .as("%s: %s%s", line, result.out(), result.err())
+                .isZero();
+        return result.out();
+    }
+
+    private void rejected(String line, int status, String error) {
+        var result = shell.runLine("--timeout 2m " + line);
+        assertThat(result.err()).as(line).contains(error);
+        assertThat(result.status()).as(line).isEqualTo(status);
+    }
+
+    private Object redis(int node, String command) {
+        try (var redis = new EveryType(cluster.node(node).redisAddress())) {
+            return redis.run(command);
+        }
+    }
+
+    private static Map<Path, Long> modificationTimes(Path directory) throws IOException {
+        try (var files = Files.walk(directory)) {
+            return files.collect(
+                    Collectors.toMap(file -> file, file -> file.toFile().lastModified()));
+        }
+    }
+
+    @Test
+    void invalidArgumentsAreRejectedAndNothingIsRestarted() throws Exception {
+        assertThat(script().waitFor()).isEqualTo(2);
+        assertThat(output()).contains("--restart COMMAND is needed");
+        assertThat(script("--restart", "touch " + dir + "/{}", "n1; rm").waitFor())
+                .isEqualTo(2);
+        assertThat(output()).contains("'n1; rm' is not a valid node id");
+        assertThat(script(
+                                "--restart",
+                                "touch " + dir + "/restarted",
+                                "--timeout",
+                                "2s",
+                                "--endpoints",
+                                "127.0.0.1:1",
+                                "n1")
+                        .waitFor())
+                .isEqualTo(3);
+        assertThat(output()).contains("not healthy before n1 is restarted");
+        assertThat(dir.resolve("restarted")).doesNotExist();
+    }
+
+    private Process script(String... words) throws IOException {
+        var program = dir.resolve("aitta");
+        Files.writeString(program, "#!/bin/sh\nexec '" + String.join("' '", Program.command()) + "' \"$@\"\n");
+        var command = new java.util.ArrayList<>(List.of("sh", SCRIPT.toString()));
+        command.addAll(List.of(words));
+        var builder = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(dir.resolve("output").toFile());
+        assertThat(program.toFile().setExecutable(true)).isTrue();
+        builder.environment().put("AITTA", program.toString());
+        return builder.start();
+    }
+
+    private String output() {
+        try {
+            return Files.readString(dir.resolve("output"));
+        } catch (IOException none) {
+            return "nothing was said";
+        }
+    }
+}

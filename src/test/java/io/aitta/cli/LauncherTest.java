@@ -71,6 +71,17 @@ class LauncherTest {
     }
 
     @Test
+    void picksNeitherSourcesNorJavadocNorTheJarOfAnotherVersion() throws Exception {
+        Path target = Files.createDirectories(home.resolve("target"));
+        String expected = "java: " + target.resolve("aitta-1.jar") + "\n";
+        Files.writeString(target.resolve("aitta-0.jar"), "");
+        assertThat(run(Map.of(), "get").text).contains("mvn:", expected);
+        Files.writeString(target.resolve("aitta-1-sources.jar"), "");
+        Files.writeString(target.resolve("aitta-1-javadoc.jar"), "");
+        assertThat(run(Map.of(), "get").text).contains(expected).doesNotContain("mvn:");
+    }
+
+    @Test
     void removesGeneratedSourcesWhenAProtoFileHasChanged() throws Exception {
         Path generated = Files.createDirectories(home.resolve("target/generated-sources"));
         Path stale = Files.writeString(generated.resolve("Removed.java"), "");
@@ -104,6 +115,10 @@ class LauncherTest {
         assertThat(run(script, Map.of(), "get").text)
                 .contains("java: " + root.resolve("aitta-1.jar") + "\n")
                 .doesNotContain("mvn:");
+        Files.writeString(root.resolve("aitta-2.jar"), "");
+        assertThat(run(script, Map.of(), "get").text)
+                .contains("has both aitta-1.jar and aitta-2.jar")
+                .doesNotContain("java:");
     }
 
     @Test

@@ -28,6 +28,8 @@
     <aitta.slow>false</aitta.slow>
     <aitta.tests>!slow</aitta.tests>
     <aitta.its>fast</aitta.its>
+    <!-- Only the profiles 'dist' and 'slow' build the distribution. -->
+    <aitta.dist.phase>none</aitta.dist.phase>
 
     <scala.binary.version>2.13</scala.binary.version>
     <scala.version>2.13.18</scala.version>
@@ -258,6 +260,11 @@
         <includes><include>application.conf</include></includes>
         <targetPath>aitta</targetPath>
       </resource>
+      <resource>
+        <directory>.</directory>
+        <includes><include>LICENSE</include><include>NOTICE</include></includes>
+        <targetPath>META-INF</targetPath>
+      </resource>
     </resources>
     <extensions>
       <extension>
@@ -411,16 +418,68 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- target/aitta-VERSION.tar.gz: mvn -DskipTests package assembly:single -->
+        <!-- The distribution's NOTICE. RELEASING.md says what to do when this rejects a dependency. -->
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>license-maven-plugin</artifactId>
+        <version>2.7.1</version>
+        <executions>
+          <execution>
+            <id>notice</id>
+            <phase>${aitta.dist.phase}</phase>
+            <goals><goal>add-third-party</goal></goals>
+            <configuration>
+              <includedScopes>compile,runtime</includedScopes>
+              <fileTemplate>${project.basedir}/src/license/NOTICE.ftl</fileTemplate>
+              <outputDirectory>${project.build.directory}/distribution</outputDirectory>
+              <thirdPartyFilename>NOTICE</thirdPartyFilename>
+              <force>true</force>
+              <failOnMissing>true</failOnMissing>
+              <failOnBlacklist>true</failOnBlacklist>
+              <includedLicenses>Apache-2.0|BSD-2-Clause|BSD-3-Clause|CC0-1.0|EPL-2.0|MIT|MIT-0|MPL-2.0|Public Domain</includedLicenses>
+              <!-- The SPDX identifier, and the names that poms use for it. -->
+              <licenseMerges>
+                <licenseMerge>Apache-2.0|Apache 2|Apache 2.0|Apache License 2.0|Apache License, Version 2.0|The Apache License, Version 2.0|The Apache Software License, Version 2.0|The Apache Software License, version 2.0</licenseMerge>
+                <licenseMerge>BSD-2-Clause|Two-clause BSD-style license</licenseMerge>
+                <licenseMerge>BSD-3-Clause|BSD|The BSD License</licenseMerge>
+                <licenseMerge>CC0-1.0|Public Domain, per Creative Commons CC0</licenseMerge>
+                <licenseMerge>EPL-1.0|EPL 1.0</licenseMerge>
+                <licenseMerge>GPL-2.0|GNU General Public License, version 2</licenseMerge>
+                <licenseMerge>LGPL-3.0|GNU Lesser General Public License version 3</licenseMerge>
+                <licenseMerge>MIT|MIT License|MIT license|The MIT License</licenseMerge>
+                <licenseMerge>MPL-2.0|MPL 2.0</licenseMerge>
+              </licenseMerges>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-assembly-plugin</artifactId>
         <version>3.7.1</version>
         <configuration>
-          <descriptors><descriptor>src/main/assembly/distribution.xml</descriptor></descriptors>
           <appendAssemblyId>false</appendAssemblyId>
           <attach>false</attach>
           <tarLongFileMode>posix</tarLongFileMode>
         </configuration>
+        <executions>
+          <execution>
+            <id>rocksdb</id>
+            <phase>${aitta.dist.phase}</phase>
+            <goals><goal>single</goal></goals>
+            <configuration>
+              <descriptors><descriptor>src/main/assembly/rocksdb.xml</descriptor></descriptors>
+              <outputDirectory>${project.build.directory}/distribution</outputDirectory>
+            </configuration>
+          </execution>
+          <execution>
+            <id>distribution</id>
+            <phase>${aitta.dist.phase}</phase>
+            <goals><goal>single</goal></goals>
+            <configuration>
+              <descriptors><descriptor>src/main/assembly/distribution.xml</descriptor></descriptors>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <!-- Tests that start real node processes (multijvm/): they need the packaged classes. -->
@@ -445,12 +504,60 @@
 
   <profiles>
     <profile>
+      <!-- mvn -DskipTests -Pdist package: target/aitta-VERSION.tar.gz -->
+      <id>dist</id>
+      <properties><aitta.dist.phase>package</aitta.dist.phase></properties>
+    </profile>
+    <profile>
+      <!-- Sources, Javadoc and the SBOM, for deploy/release. -->
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-source-plugin</artifactId>
+            <version>3.3.1</version>
+            <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.11.2</version>
+            <configuration>
+              <!-- What applications use. The Javadoc of aitta-client also has the generated messages. -->
+              <sourceFileIncludes>
+                <include>io/aitta/client/*.java</include>
+                <include>io/aitta/node/AittaNode.java</include>
+                <include>io/aitta/testkit/*.java</include>
+              </sourceFileIncludes>
+              <doclint>none</doclint>
+              <notimestamp>true</notimestamp>
+            </configuration>
+            <executions><execution><goals><goal>jar</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.cyclonedx</groupId>
+            <artifactId>cyclonedx-maven-plugin</artifactId>
+            <version>2.9.3</version>
+            <configuration>
+              <projectType>application</projectType>
+              <includeProvidedScope>false</includeProvidedScope>
+              <outputFormat>json</outputFormat>
+              <skipAttach>true</skipAttach>
+            </configuration>
+            <executions><execution><phase>package</phase><goals><goal>makeBom</goal></goals></execution></executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <!-- mvn verify -Pslow: faults, all seeds, planted bugs, PostgreSQL, the browser, packaging, other languages. -->
       <id>slow</id>
       <properties>
         <aitta.slow>true</aitta.slow>
         <aitta.tests>slow | seeded</aitta.tests>
         <aitta.its>!fast</aitta.its>
+        <aitta.dist.phase>package</aitta.dist.phase>
       </properties>
       <build>
         <plugins>
@@ -458,11 +565,6 @@
             <groupId>com.diffplug.spotless</groupId>
             <artifactId>spotless-maven-plugin</artifactId>
             <executions><execution><phase>validate</phase><goals><goal>check</goal></goals></execution></executions>
-          </plugin>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-assembly-plugin</artifactId>
-            <executions><execution><phase>pre-integration-test</phase><goals><goal>single</goal></goals></execution></executions>
           </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>

@@ -4,7 +4,7 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <!--
     The Java client alone, from the sources of the whole project: mvn -f client/pom.xml install
-    With sources and Javadoc, for a repository: mvn -f client/pom.xml -Prelease deploy
+    The profile 'release' adds sources and Javadoc, for deploy/release.
   -->
   <modelVersion>4.0.0</modelVersion>
 
@@ -38,6 +38,13 @@
 
   <build>
     <sourceDirectory>../src/main/java</sourceDirectory>
+    <resources>
+      <resource>
+        <directory>..</directory>
+        <includes><include>LICENSE</include><include>NOTICE</include></includes>
+        <targetPath>META-INF</targetPath>
+      </resource>
+    </resources>
     <extensions>
       <extension><groupId>kr.motd.maven</groupId><artifactId>os-maven-plugin</artifactId><version>1.7.1</version></extension>
     </extensions>
@@ -130,6 +137,7 @@
                 <include>io/aitta/proto/v1/*.java</include>
               </sourceFileIncludes>
               <doclint>none</doclint>
+              <notimestamp>true</notimestamp>
             </configuration>
             <executions><execution><goals><goal>jar</goal></goals></execution></executions>
           </plugin>

@@ -1,10 +1,15 @@
 # Builds Aitta's image from the source tree: docker build -f deploy/docker/Dockerfile -t aitta:0.1.0 .
+# With --build-context distribution=DIR it compiles nothing, and takes the unpacked distribution in DIR instead.
 
 FROM maven:3.9-eclipse-temurin-17 AS build
 WORKDIR /build
-COPY pom.xml ./
+COPY pom.xml aitta LICENSE NOTICE ./
+COPY src/license src/license
 COPY src/main src/main
-RUN mvn -B -q -DskipTests package
+RUN mvn -B -q -DskipTests -Pdist package && mkdir unpacked && tar -xzf target/aitta-*.tar.gz -C unpacked --strip-components 1
+
+FROM scratch AS distribution
+COPY --from=build /build/unpacked /
 
 FROM eclipse-temurin:17-jre-jammy
 ARG VERSION=0.1.0
@@ -16,10 +21,11 @@ LABEL org.opencontainers.image.title="aitta" \
       org.opencontainers.image.revision="${REVISION}"
 # The health check needs curl if the port uses TLS.
 RUN apt-get update && apt-get install -y --no-install-recommends curl && rm -rf /var/lib/apt/lists/*
-COPY --from=build /build/target/lib /opt/aitta/lib
-COPY --from=build /build/target/aitta-*.jar /opt/aitta/
-COPY LICENSE /opt/aitta/
-COPY --chmod=0755 aitta deploy/docker/healthcheck /opt/aitta/bin/
+COPY --from=distribution /lib /opt/aitta/lib
+COPY --from=distribution /licenses /opt/aitta/licenses
+COPY --from=distribution /bin /opt/aitta/bin
+COPY --from=distribution /aitta-*.jar /LICENSE /NOTICE /opt/aitta/
+COPY --chmod=0755 deploy/docker/healthcheck /opt/aitta/bin/
 # A first run writes the CDS archives, which the image's user may read but not write.
 RUN echo 'set key value' | /opt/aitta/bin/aitta quickstart --nodes 1
 RUN groupadd --system --gid 10001 aitta \

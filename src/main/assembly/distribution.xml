@@ -8,28 +8,44 @@
   <baseDirectory>aitta-${project.version}</baseDirectory>
   <files>
     <file><source>target/aitta-${project.version}.jar</source></file>
+    <file><source>target/distribution/NOTICE</source></file>
+    <file>
+      <!-- From rocksdb.xml, under the name that the manifest of Aitta's jar lists. -->
+      <source>target/distribution/aitta-${project.version}.jar</source>
+      <outputDirectory>lib</outputDirectory>
+      <destName>rocksdbjni-${rocksdb.version}.jar</destName>
+    </file>
     <file><source>aitta</source><outputDirectory>bin</outputDirectory><fileMode>0755</fileMode></file>
     <file><source>src/main/resources/reference.conf</source><outputDirectory>docs</outputDirectory></file>
   </files>
-  <!-- Not target/lib: after an upgrade the old jar lies there beside the new one until the next clean build. -->
   <dependencySets>
+    <!-- Not target/lib: after an upgrade the old jar lies there beside the new one until the next clean build. -->
     <dependencySet>
       <outputDirectory>lib</outputDirectory>
       <scope>runtime</scope>
       <useProjectArtifact>false</useProjectArtifact>
+      <excludes><exclude>org.rocksdb:rocksdbjni</exclude></excludes>
+    </dependencySet>
+    <!-- The license and NOTICE files that the libraries carry, where people can read them. -->
+    <dependencySet>
+      <outputDirectory>licenses/${artifact.artifactId}</outputDirectory>
+      <scope>runtime</scope>
+      <useProjectArtifact>false</useProjectArtifact>
+      <unpack>true</unpack>
+      <unpackOptions>
+        <includes><include>%regex[(?i).*(license|licence|notice|copying).*]</include></includes>
+        <excludes><exclude>**/*.class</exclude></excludes>
+      </unpackOptions>
+      <fileMode>0644</fileMode>
+      <directoryMode>0755</directoryMode>
     </dependencySet>
   </dependencySets>
   <fileSets>
     <fileSet><directory>docs</directory></fileSet>
     <fileSet>
       <directory>deploy</directory>
-      <!-- compare needs the source tree. -->
-      <excludes><exclude>compare</exclude><exclude>rolling-restart</exclude><exclude>docker/healthcheck</exclude></excludes>
-    </fileSet>
-    <fileSet>
-      <directory>deploy</directory>
-      <includes><include>rolling-restart</include><include>docker/healthcheck</include></includes>
-      <fileMode>0755</fileMode>
+      <!-- These need the source tree. -->
+      <excludes><exclude>compare</exclude><exclude>release</exclude></excludes>
     </fileSet>
     <fileSet>
       <directory>.</directory>

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.rocksdb.NativeLibraryLoader;
 import org.rocksdb.RocksDB;
+import org.rocksdb.util.Environment;
 
 /**
  * Loads RocksDB's native library. By default, RocksDB unpacks it into a file of 15 MB in the temporary directory, and
@@ -31,7 +32,7 @@ public final class RocksDbLibrary {
      *
      * @param directory where the library is unpacked; if it cannot be loaded from there, the temporary directory is
      *     tried
-     * @throws ResourceUnavailableException if it can be loaded from neither
+     * @throws ResourceUnavailableException if it can be loaded from neither, or if there is none for this platform
      */
     public static synchronized void load(Path directory) {
         if (loaded) {
@@ -45,6 +46,10 @@ public final class RocksDbLibrary {
                 return;
             } catch (IOException | LinkageError failure) {
                 failures.put(place, failure);
+            } catch (RuntimeException failure) {
+                // RocksDB has no exception class of its own for a library that is not in its jar.
+                requireSupportedPlatform(failure);
+                throw failure;
             }
         }
         throw new ResourceUnavailableException(
@@ -55,6 +60,18 @@ public final class RocksDbLibrary {
                         + "; it needs a directory that can be written to and from which programs may run: a file system"
                         + " that is not mounted noexec",
                 failures.get(directory));
+    }
+
+    private static void requireSupportedPlatform(RuntimeException failure) {
+        String library = Environment.getJniLibraryFileName("rocksdb");
+        if (NativeLibraryLoader.class.getResource("/" + library) == null) {
+            throw new ResourceUnavailableException(
+                    "this platform (" + System.getProperty("os.name") + (Environment.isMuslLibc() ? " with musl" : "")
+                            + " on " + System.getProperty("os.arch") + ") is not supported: RocksDB's library "
+                            + library + " is not included. Aitta's distribution needs Linux with glibc on x86-64 or"
+                            + " arm64. Elsewhere, run the image, or build Aitta from source for development",
+                    failure);
+        }
     }
 
     /** The failure message, without the library path that the JVM prepends twice. */

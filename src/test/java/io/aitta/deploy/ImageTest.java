@@ -53,10 +53,12 @@ class ImageTest {
                         "ENTRYPOINT",
                         "CMD");
         for (var from : all("FROM")) {
-            assertThat(from).as("an image of a named version").matches("[a-z-]+:[0-9][a-z0-9.-]+( AS [a-z]+)?");
+            assertThat(from)
+                    .as("an image of a named version")
+                    .matches("(scratch|[a-z-]+:[0-9][a-z0-9.-]+)( AS [a-z]+)?");
         }
         assertThat(last).extracting(Instruction::name).containsOnlyOnce("USER", "ENTRYPOINT", "CMD", "HEALTHCHECK");
-        assertThat(last).contains(new Instruction("COPY", "LICENSE /opt/aitta/"));
+        assertThat(String.join(" ", all("COPY"))).contains(" /LICENSE ", " /NOTICE ", " /licenses ");
         assertThat(user()).isGreaterThan(1000);
         assertThat(all("RUN").get(all("RUN").size() - 1)).contains("--uid " + user());
         assertThat(all("STOPSIGNAL")).containsExactly("SIGTERM");

@@ -26,7 +26,7 @@ import java.util.Optional;
 public final class DataDirectory implements AutoCloseable {
     /** What to do about a data directory that cannot be used. It must be true for a node without peers too. */
     public static final String RECOVERY_ADVICE = "Restore the data directory as a whole from a copy, or keep it and"
-            + " start a node with an empty one and another --node-id. That node gets a table from other nodes only if"
+            + " start the node with an empty one. It then gets a table from other nodes only if"
             + " they have replicas of it; any other table must come from a backup ('aitta restore'). If the store is intact, 'aitta backup salvage' makes one from it";
 
     /** Owner-only permissions for new data directories. The default on most systems is world-readable. */

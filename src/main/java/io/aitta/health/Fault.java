@@ -17,7 +17,9 @@ public record Fault(Kind kind, String message) {
         /** The node cannot reach other nodes that are running. */
         ISOLATED,
         /** The other nodes have removed it from the Pekko cluster, and it has not rejoined yet. */
-        REMOVED
+        REMOVED,
+        /** It has a new data directory under a known id, and the cluster has not registered that yet. */
+        REJOINING
     }
 
     /** Whether requests that the node forwards may never arrive. */

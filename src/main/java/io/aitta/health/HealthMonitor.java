@@ -219,10 +219,16 @@ public final class HealthMonitor implements ClusterHealth {
         }
     }
 
-    /** Reports a fault of this node that lasts until it restarts. A later report replaces it. */
+    /** Reports a fault of this node that lasts until it restarts, or is withdrawn. A later report replaces it. */
     public synchronized void report(Fault fault) {
 
         reported = Optional.of(fault);
+        evaluate(view.members());
+    }
+
+    /** Withdraws the reported fault, if it is of this kind. */
+    public synchronized void withdraw(Fault.Kind kind) {
+        reported = reported.filter(fault -> fault.kind() != kind);
         evaluate(view.members());
     }
 

@@ -25,6 +25,11 @@ public record Heartbeat(
         reachable = Set.copyOf(reachable);
     }
 
+    /** The heartbeat of a node whose replicas must not count. */
+    public Heartbeat withoutReplicas() {
+        return new Heartbeat(hearsYou, false, excludesYou, reachable, fault, fsyncMillis);
+    }
+
     boolean has(Fault.Kind kind) {
         return fault.isPresent() && fault.get().kind() == kind;
     }

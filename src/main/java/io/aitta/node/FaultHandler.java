@@ -107,7 +107,7 @@ final class FaultHandler {
     private boolean mustResign() {
         boolean isDue =
                 switch (kind.get()) {
-                    case ISOLATED, DISK_SLOW -> hasLasted(RESIGN_AFTER);
+                    case ISOLATED, DISK_SLOW, REJOINING -> hasLasted(RESIGN_AFTER);
                     case DISK_HUNG -> hasLasted(RESIGN_AFTER_HANG);
                     // A corrupt node restarts only once it can be rebuilt, because it might not come back up otherwise.
                     case CORRUPT, REMOVED -> false;

@@ -24,6 +24,7 @@ import io.aitta.api.redis.RedisServer;
 import io.aitta.api.scan.KeyBrowser;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
@@ -82,6 +83,7 @@ import io.aitta.security.Security;
 import io.aitta.storage.journal.Journal;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.rules.RejoinRules;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -96,6 +98,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
@@ -174,6 +177,9 @@ final class Node implements AutoCloseable {
 
     private ActorSystem<Void> system;
     private volatile String joinProblem = "it is starting";
+
+    /** From when the node is told to wait with its new data directory, until it is ready. */
+    private volatile boolean isRejoining;
 
     private final LocalReplicas replicas = new LocalReplicas();
     /** Completed late in the startup. Replicas and the admin API are started before, and chain their calls to it. */
@@ -481,9 +487,16 @@ final class Node implements AutoCloseable {
         var cluster = Cluster.get(system);
         var probes = new NodeProbes(() -> state(cluster, journal, disk), healthSettings);
         health.startedUnless(probes::startupProblem);
-        health.readyUnless(() -> probes.readinessProblem().or(this::releaseProblem));
+        Supplier<Optional<String>> readiness = () -> {
+            var problem = probes.readinessProblem().or(this::releaseProblem).or(this::missingReplica);
+            if (problem.isEmpty()) {
+                isRejoining = false;
+            }
+            return problem;
+        };
+        health.readyUnless(readiness);
         health.aliveUnless(probes::livenessProblem);
-        var startupLog = new StartupLog(() -> lifecycle.isStopping() ? Optional.empty() : probes.readinessProblem());
+        var startupLog = new StartupLog(() -> lifecycle.isStopping() ? Optional.empty() : readiness.get());
         system.scheduler()
                 .scheduleWithFixedDelay(StartupLog.TICK, StartupLog.TICK, startupLog::tick, system.executionContext());
     }
@@ -563,7 +576,21 @@ final class Node implements AutoCloseable {
                             placements.clusterChanged(known);
                             host.tell(ReplicaHost.Review.INSTANCE);
                         },
+                        this::onRejoining,
                         (reason, message) -> lifecycle.leave(new End.Rejected(message)))));
+    }
+
+    private void onRejoining(Optional<String> obstacle) {
+        isRejoining |= obstacle.isPresent();
+        obstacle.ifPresentOrElse(
+                why -> monitor.report(new Fault(Fault.Kind.REJOINING, why)),
+                () -> monitor.withdraw(Fault.Kind.REJOINING));
+    }
+
+    /** Keeps a rolling restart from stopping the next node while partitions lack the voter that this one has lost. */
+    private Optional<String> missingReplica() {
+        var awaited = isRejoining ? RejoinRules.awaitedReplica(view.current(), self) : Optional.<PartitionId>empty();
+        return awaited.map(partition -> "the node has rejoined, and waits for its replica of " + partition);
     }
 
     private void handleFaults(HealthSettings limits) {

@@ -92,6 +92,10 @@ final class NodeProbes {
         if (now.joinProblem().isPresent()) {
             return now.joinProblem().map(why -> "the node has not joined the cluster: " + why);
         }
+        var rejoining = now.fault().filter(fault -> fault.kind() == Fault.Kind.REJOINING);
+        if (rejoining.isPresent()) {
+            return rejoining.map(Fault::message);
+        }
         if (!now.knowsTopology()) {
             return Optional.of(
                     "the node has not received the topology yet; a new cluster begins when all nodes listed in --seeds"

@@ -17,9 +17,11 @@ import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.PrimaryReport;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.rules.Decision;
+import io.aitta.topology.rules.RejoinRules;
 import io.aitta.topology.rules.TopologyState;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -47,6 +49,8 @@ final class ActiveOrchestrator extends Phase {
     private final AutoCloseable subscription;
     // Limited by the number of nodes in the Pekko cluster.
     private final Map<NodeId, Hello> registrations = new LinkedHashMap<>();
+    // From the hellos of registered nodes.
+    private final Map<NodeId, Long> storedEpochs = new HashMap<>();
     // At most one for each partition: reports of unknown partitions are ignored.
     private final Map<PartitionId, PrimaryReport> reports = new LinkedHashMap<>();
     private boolean windowPassed;
@@ -149,15 +153,42 @@ final class ActiveOrchestrator extends Phase {
     }
 
     private void greet(Hello hello) {
-        KnownCluster cluster = KnownCluster.of(topology);
-        if (SharedState.rejectForeign(hello, cluster)) {
+        if (SharedState.rejectForeign(hello, KnownCluster.of(topology))) {
             return;
         }
-        var decision = TopologyState.decide(topology, new TopologyCommand.RegisterNode(hello.node()));
+        if (isRegistered(hello)) {
+            storedEpochs.keySet().removeIf(node -> topology.node(node).isEmpty());
+            storedEpochs.put(hello.node().id(), hello.storedEpoch());
+        }
+        var decision = TopologyState.decide(topology, registration(hello));
         if (decision instanceof Decision.Unchanged) {
-            hello.replyTo().tell(new RegistrarMessage.Welcome(cluster));
+            respond(hello);
+            return;
+        }
+        registrations.put(hello.node().id(), hello);
+        if (decision instanceof Decision.Changed && !isRegistered(hello)) {
+            // The write does not complete while _meta has no majority, and the node must be able to say so.
+            respond(hello);
+        }
+    }
+
+    private boolean isRegistered(Hello hello) {
+        return topology.node(hello.node().id())
+                .filter(known -> known.incarnation().equals(hello.node().incarnation()))
+                .isPresent();
+    }
+
+    private TopologyCommand.RegisterNode registration(Hello hello) {
+        return new TopologyCommand.RegisterNode(
+                hello.node(), RejoinRules.uninformed(topology, hello.node().id(), storedEpochs));
+    }
+
+    private void respond(Hello hello) {
+        if (isRegistered(hello)) {
+            hello.replyTo().tell(new RegistrarMessage.Welcome(KnownCluster.of(topology)));
         } else {
-            registrations.put(hello.node().id(), hello);
+            RejoinRules.obstacle(topology, registration(hello), shared.health.up())
+                    .ifPresent(why -> hello.replyTo().tell(new RegistrarMessage.MustWait(why)));
         }
     }
 
@@ -286,7 +317,7 @@ final class ActiveOrchestrator extends Phase {
 
     private TopologyCommand command(Work begun) {
         if (begun instanceof Work.Register register) {
-            return new TopologyCommand.RegisterNode(register.hello().node());
+            return registration(register.hello());
         }
         if (begun instanceof Work.Report report) {
             return new TopologyCommand.ReportPrimaries(report.reports());
@@ -350,7 +381,7 @@ final class ActiveOrchestrator extends Phase {
 
     private void finish(Work done, boolean changed) {
         if (done instanceof Work.Register register) {
-            register.hello().replyTo().tell(new RegistrarMessage.Welcome(KnownCluster.of(topology)));
+            respond(register.hello());
         } else if (done instanceof Work.Reconcile) {
             reconciler.written(changed);
         } else if (done instanceof Work.Admin admin) {

@@ -72,7 +72,9 @@ final class DiscoveringOrchestrator extends Phase {
             log().info("This is cluster {}", join.cluster().clusterId());
             return new LoadingOrchestrator(shared, join.cluster());
         }
-        if (verdict instanceof Bootstrap.Verdict.CreateCluster create) {
+        // Nodes that wait to rejoin remember no cluster, but may have received its topology.
+        if (verdict instanceof Bootstrap.Verdict.CreateCluster create
+                && shared.view.current().clusterId().isEmpty()) {
             shared.hellos.keySet().retainAll(present);
             var cluster = new KnownCluster(UUID.randomUUID().toString(), create.meta());
             log().info(

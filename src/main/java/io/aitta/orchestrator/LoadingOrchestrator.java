@@ -13,6 +13,7 @@ import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.KnownCluster.MetaMember;
 import io.aitta.topology.rules.Decision;
+import io.aitta.topology.rules.RejoinRules;
 import io.aitta.topology.rules.TopologyState;
 import java.util.List;
 import java.util.Optional;
@@ -68,12 +69,18 @@ final class LoadingOrchestrator extends Phase {
 
     @Override
     Behavior<OrchestratorMessage> onHello(Hello hello) {
-        // Use the newest known list of the members of _meta. An older list could make this reject a current member.
+        // Use the newest known list of the members of _meta. An older list could make this ignore a current member.
         boolean knowsBetter =
                 hello.known().filter(known -> known.isNewerThan(cluster)).isPresent();
         KnownCluster newest = knowsBetter ? hello.known().get() : cluster;
         if (SharedState.rejectForeign(hello, newest)) {
             shared.hellos.remove(hello.node().id());
+            return this;
+        }
+        if (newest.meta().stream().anyMatch(member -> member.isReplacedBy(hello.node()))) {
+            hello.replyTo()
+                    .tell(new RegistrarMessage.MustWait(
+                            RejoinRules.withoutMeta(hello.node().id())));
             return this;
         }
         shared.hellos.put(hello.node().id(), hello);

@@ -12,10 +12,10 @@ import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.reconciler.Reconciler;
-import io.aitta.topology.rules.TopologyState;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -67,6 +67,8 @@ public final class Orchestrator {
      *     cluster
      * @param onWelcome called with the cluster when this node belongs to it and has stored this on its disk, and again
      *     when the members of {@code _meta} have changed. Called on an actor's thread, so it must not block
+     * @param onRejoining called with the reason why this node's new data directory cannot be registered yet, and without
+     *     one when the node is welcomed; must not block
      * @param onRejected called at most once, with a stable reason code and a human-readable message; the node must then
      *     stop
      */
@@ -78,6 +80,7 @@ public final class Orchestrator {
             PartitionAccess access,
             NodeAgentClient agents,
             Consumer<KnownCluster> onWelcome,
+            Consumer<Optional<String>> onRejoining,
             BiConsumer<String, String> onRejected) {}
 
     /** Registers this node in the cluster, and makes it a candidate to run the orchestrator. */
@@ -125,6 +128,7 @@ public final class Orchestrator {
         final TimerScheduler<OrchestratorMessage> timers;
         final OrchestratorSettings settings;
         final MetaStore meta;
+        final TopologyView view;
         final ClusterHealth health;
         final NodeAgentClient agents;
         final Supplier<ReconcilerLoop.Decider> newDecider;
@@ -148,6 +152,7 @@ public final class Orchestrator {
             this.newDecider = newDecider;
             this.outlet = outlet;
             meta = new MetaStore(node.access(), settings.writeTimeout().toNanos());
+            view = node.view();
             health = node.health();
             agents = node.agents();
             queue = new ChangeQueue(settings.maxQueued());
@@ -168,8 +173,7 @@ public final class Orchestrator {
         }
 
         /**
-         * Rejects a node that belongs to another cluster, or that uses the id of a member of {@code _meta} with another
-         * data directory.
+         * Rejects a node that belongs to another cluster.
          *
          * @return whether the node was rejected
          */
@@ -180,13 +184,7 @@ public final class Orchestrator {
                 reject(hello, ErrorReason.OTHER_CLUSTER, Rejection.otherCluster(node.id(), other, cluster.clusterId()));
                 return true;
             }
-            boolean isImpostor = cluster.meta().stream()
-                    .anyMatch(member -> member.node().equals(node.id())
-                            && !member.incarnation().equals(node.incarnation()));
-            if (isImpostor) {
-                reject(hello, ErrorReason.NODE_ID_IN_USE, TopologyState.nodeIdInUse(node.id()));
-            }
-            return isImpostor;
+            return false;
         }
     }
 

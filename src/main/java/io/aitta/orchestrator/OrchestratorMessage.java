@@ -20,8 +20,14 @@ public sealed interface OrchestratorMessage {
      * A node introduces itself, with the cluster that it remembers.
      *
      * @param member the address of its actor system
+     * @param storedEpoch the epoch of the topology on its disk
      */
-    record Hello(NodeInfo node, String member, Optional<KnownCluster> known, ActorRef<RegistrarMessage> replyTo)
+    record Hello(
+            NodeInfo node,
+            String member,
+            Optional<KnownCluster> known,
+            long storedEpoch,
+            ActorRef<RegistrarMessage> replyTo)
             implements OrchestratorMessage, CborMessage {}
 
     /**

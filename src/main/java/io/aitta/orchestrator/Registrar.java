@@ -2,6 +2,7 @@ package io.aitta.orchestrator;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import java.io.UncheckedIOException;
@@ -23,7 +24,8 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 /**
  * Registers its node with the orchestrator, and learns which cluster the node belongs to. It resends its hello until it
  * gets a response, and only occasionally after that. It registers again when the orchestrator has moved, because a new
- * one needs all hellos, and when the topology no longer lists this node.
+ * one needs all hellos, when the topology no longer lists this node, and when it has stored the removal of a
+ * data directory, for which another node may wait.
  *
  * <p>It learns from the welcome and from the topology which nodes hold {@code _meta}, and stores that on disk before
  * notifying the rest of the node.
@@ -45,6 +47,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
     // The members of _meta in the last topology; null before the first one.
     private KnownCluster seen;
     private boolean isListed;
+    private List<RemovedNodeRecord> removedOnDisk;
     private Optional<NodeId> orchestratorNode;
     private boolean isWriting;
     private boolean isWelcomed;
@@ -72,10 +75,12 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         known = node.clusterFile().knownCluster();
         learned = known.orElse(null);
         orchestratorNode = node.health().oldest();
+        removedOnDisk = node.view().onDisk().removed();
         var self = context.getSelf();
         subscriptions = List.of(
                 node.health().subscribe(() -> self.tell(new RegistrarMessage.NodesChanged())),
-                node.view().subscribe(topology -> self.tell(new RegistrarMessage.TopologySeen(topology))));
+                node.view().subscribe(topology -> self.tell(new RegistrarMessage.TopologySeen(topology))),
+                node.view().subscribeOnDisk(topology -> self.tell(new RegistrarMessage.TopologyStored(topology))));
         sayHello();
     }
 
@@ -86,6 +91,8 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
                 .onMessage(RegistrarMessage.Welcome.class, this::onWelcome)
                 .onMessage(RegistrarMessage.NodesChanged.class, changed -> onNodesChanged())
                 .onMessage(RegistrarMessage.TopologySeen.class, seen -> onTopology(seen.topology()))
+                .onMessage(RegistrarMessage.TopologyStored.class, stored -> onStored(stored.topology()))
+                .onMessage(RegistrarMessage.MustWait.class, this::onMustWait)
                 .onMessage(RegistrarMessage.Remembered.class, this::onRemembered)
                 .onMessage(RegistrarMessage.RememberAgain.class, message -> {
                     write();
@@ -105,12 +112,29 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
 
     private Behavior<RegistrarMessage> sayHello() {
         orchestrator.tell(new OrchestratorMessage.Hello(
-                node.info(), member, known, getContext().getSelf()));
+                node.info(),
+                member,
+                known,
+                node.view().onDisk().epoch().value(),
+                getContext().getSelf()));
         timers.startSingleTimer(new RegistrarMessage.SayHello(), helloInterval);
         return this;
     }
 
+    private Behavior<RegistrarMessage> onMustWait(RegistrarMessage.MustWait wait) {
+        timers.startSingleTimer(new RegistrarMessage.SayHello(), helloInterval);
+        node.onRejoining().accept(Optional.of(wait.why()));
+        return this;
+    }
+
+    private Behavior<RegistrarMessage> onStored(Topology topology) {
+        var before = removedOnDisk;
+        removedOnDisk = topology.removed();
+        return removedOnDisk.equals(before) ? this : sayHello();
+    }
+
     private Behavior<RegistrarMessage> onWelcome(RegistrarMessage.Welcome welcome) {
+        node.onRejoining().accept(Optional.empty());
         timers.startSingleTimer(
                 new RegistrarMessage.SayHello(), helloInterval.multipliedBy(INTERVAL_FACTOR_WHEN_WELCOMED));
         KnownCluster cluster = welcome.cluster();
@@ -145,7 +169,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         }
         boolean wasListed = isListed;
         isListed = topology.node(node.info().id())
-                .filter(listed -> listed.incarnation().equals(node.info().incarnation()))
+                .filter(listed -> listed.incarnation().equals(node.info().incarnation()) && !listed.hasLostDisk())
                 .isPresent();
         return wasListed && !isListed ? sayHello() : this;
     }

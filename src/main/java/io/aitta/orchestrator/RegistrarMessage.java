@@ -13,6 +13,9 @@ public sealed interface RegistrarMessage {
     /** The node must not run with its current identity or data. */
     record JoinRejected(ErrorReason reason, String message) implements RegistrarMessage, CborMessage {}
 
+    /** The node has a new data directory under a known id, and cannot be registered yet. It repeats its hello. */
+    record MustWait(String why) implements RegistrarMessage, CborMessage {}
+
     // Messages that the registrar sends to itself.
 
     record SayHello() implements RegistrarMessage {}
@@ -20,6 +23,8 @@ public sealed interface RegistrarMessage {
     record NodesChanged() implements RegistrarMessage {}
 
     record TopologySeen(Topology topology) implements RegistrarMessage {}
+
+    record TopologyStored(Topology topology) implements RegistrarMessage {}
 
     /** @param failure null if the cluster is on disk */
     record Remembered(KnownCluster cluster, Throwable failure) implements RegistrarMessage {}

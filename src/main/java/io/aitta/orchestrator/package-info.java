@@ -11,7 +11,8 @@
  * collected into one epoch, for longer in a large cluster. Requests do not wait for that epoch, because replicas
  * forward them.
  *
- * <p>A node with a known id but another data directory is rejected, because it has forgotten its votes.
+ * <p>A node with a known id but another data directory has forgotten its votes. It is registered only when its former
+ * replicas have left their groups ({@code RejoinRules}).
  *
  * <h2>Where things are decided</h2>
  *

@@ -77,9 +77,19 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return message().getDraining();
     }
 
-    /** Whether it is lost for good: its replicas count as lost, and it is removed when all are replaced. */
+    /** Whether its replicas count as lost, because it {@link #isDeclaredLost} or {@link #hasLostDisk}. */
     public boolean lost() {
+        return isDeclaredLost() || hasLostDisk();
+    }
+
+    /** Whether an administrator has declared it lost for good. It is removed when all its replicas are replaced. */
+    public boolean isDeclaredLost() {
         return message().getLost();
+    }
+
+    /** Whether it has come back with another data directory than {@link #incarnation}, and waits to rejoin. */
+    public boolean hasLostDisk() {
+        return record.getDiskLost();
     }
 
     /** The node that should get its replicas, as far as the placement rules allow; only while draining. */
@@ -133,12 +143,16 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return with(next -> next.getNodeBuilder().setDraining(true).setLost(true));
     }
 
+    public NodeInfo withLostDisk() {
+        return with(next -> next.setDiskLost(true));
+    }
+
     /** With what administrators have set for {@code known}, which outlives a node's own settings. */
     public NodeInfo withOverridesOf(NodeInfo known) {
         NodeInfo node = known.record.getWeightOverridden() ? withWeight(known.weight()) : this;
         node = known.record.getZoneOverridden() ? node.withZone(known.zone()) : node;
         node = known.draining() ? node.drained(known.replacedBy()) : node;
-        return known.lost() ? node.declaredLost() : node;
+        return known.isDeclaredLost() ? node.declaredLost() : node;
     }
 
     private NodeInfo with(Consumer<NodeRecord.Builder> change) {

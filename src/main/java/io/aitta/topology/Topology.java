@@ -14,11 +14,13 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -44,6 +46,7 @@ public final class Topology {
     private final Moves moves;
     private final List<RemovedNodeRecord> removed;
     private final List<User> users;
+    private final Set<String> removedIncarnations = new HashSet<>();
     /** The fields of the record that the members above do not hold, including those that only newer releases know. */
     final TopologyRecord otherFields;
 
@@ -100,6 +103,7 @@ public final class Topology {
         this.otherFields = otherFields;
         this.moves = moves;
         this.removed = List.copyOf(removed);
+        removed.forEach(node -> removedIncarnations.add(node.getIncarnation()));
         this.epoch = epoch;
         this.clusterId = clusterId;
         var nodesById = new TreeMap<NodeId, NodeInfo>();
@@ -190,6 +194,21 @@ public final class Topology {
         return users.stream().filter(user -> user.getName().equals(name)).findAny();
     }
 
+    /** Whether a data directory is among the {@link #removed} ones. */
+    public boolean isRemoved(String incarnation) {
+        return removedIncarnations.contains(incarnation);
+    }
+
+    /**
+     * Whether a data directory must not take part in Raft under this node id: it was removed, or the id still belongs
+     * to another one. A directory that the topology does not know passes otherwise, because the topology may be stale.
+     */
+    public boolean isFenced(NodeId id, String incarnation) {
+        NodeInfo known = nodes.get(id);
+        return isRemoved(incarnation)
+                || known != null && !known.incarnation().equals(incarnation) && !isRemoved(known.incarnation());
+    }
+
     /** All tables, the system's own among them. */
     public Collection<TableInfo> tables() {
         return tables.values();
@@ -242,6 +261,12 @@ public final class Topology {
     /** The partition whose primary gets this one's requests: its parent during a split, and otherwise itself. */
     public PartitionInfo routedLike(PartitionInfo partition) {
         return partition.splittingFrom().flatMap(this::partition).orElse(partition);
+    }
+
+    /** Whether all replicas of the partition are on nodes that are {@link NodeInfo#lost}. */
+    public boolean hasLostAllReplicas(PartitionInfo partition) {
+        return partition.replicas().stream()
+                .allMatch(replica -> nodes.get(replica.node()).lost());
     }
 
     public int partitionCount() {

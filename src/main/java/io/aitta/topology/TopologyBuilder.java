@@ -60,13 +60,23 @@ public final class TopologyBuilder {
         return this;
     }
 
+    /** Remembers that the data directory of a node without replicas cannot come back. The node stays. */
+    public TopologyBuilder removeDirectoryOf(NodeId id) {
+        String incarnation = nodes.get(id).incarnation();
+        if (!base.isRemoved(incarnation)) {
+            removed.add(RemovedNodeRecord.newBuilder()
+                    .setNode(id.value())
+                    .setIncarnation(incarnation)
+                    .setRemovedEpoch(base.epoch().next().value())
+                    .build());
+        }
+        return this;
+    }
+
     /** Removes a node that holds no replicas, and remembers its data directory. */
     public TopologyBuilder remove(NodeId id) {
-        removed.add(RemovedNodeRecord.newBuilder()
-                .setNode(id.value())
-                .setIncarnation(nodes.remove(id).incarnation())
-                .setRemovedEpoch(base.epoch().next().value())
-                .build());
+        removeDirectoryOf(id);
+        nodes.remove(id);
         nodes.replaceAll(
                 (other, node) -> node.replacedBy().equals(Optional.of(id)) ? node.drained(Optional.empty()) : node);
         return this;

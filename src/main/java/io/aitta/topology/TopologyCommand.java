@@ -49,8 +49,17 @@ public sealed interface TopologyCommand {
         }
     }
 
-    /** Registers a node: a new one, or a known one with the same incarnation. */
-    record RegisterNode(NodeInfo node) implements TopologyCommand {}
+    /**
+     * Registers a node. For a known id with a new data directory, it takes the next step of {@code RejoinRules}.
+     *
+     * @param uninformed see {@code RejoinRules.uninformed}
+     */
+    record RegisterNode(NodeInfo node, Set<NodeId> uninformed) implements TopologyCommand {
+        /** With no node to wait for. */
+        public RegisterNode(NodeInfo node) {
+            this(node, Set.of());
+        }
+    }
 
     /** Some partitions elected a primary. */
     record ReportPrimaries(List<PrimaryReport> reports) implements TopologyCommand {}

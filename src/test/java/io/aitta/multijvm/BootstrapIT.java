@@ -51,8 +51,7 @@ class BootstrapIT {
         cluster.nodes().forEach(node -> cluster.begin(node, cluster.nodes(), "aitta.node.relocated=on"));
         cluster.awaitReady(List.of(n2, n3));
         stage.say("they do so at other addresses, and the first seed's disk is lost");
-        assertThat(n1.awaitExit()).isEqualTo(3);
-        assertThat(n1.log()).contains("the cluster knows node n1 with another data directory");
+        n1.awaitReady();
         var there = cluster.client(LIMIT, List.of(n2, n3)).table("default");
         assertThat(there.get(Load.bytes("a")).await().orElseThrow().utf8()).isEqualTo("2");
         there.set(Load.bytes("a"), Load.bytes("3")).await();

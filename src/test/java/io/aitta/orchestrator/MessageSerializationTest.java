@@ -43,8 +43,8 @@ class MessageSerializationTest {
         var requester = new OrchestratorMessage.RequestInfo(
                 "r", true, 100, KIT.<OrchestratorReply>createTestProbe().getRef());
         var node = OrchestratorTest.node("n1");
-        survives(new OrchestratorMessage.Hello(node, "a", Optional.of(cluster()), registrar));
-        survives(new OrchestratorMessage.Hello(node, "a", Optional.empty(), registrar));
+        survives(new OrchestratorMessage.Hello(node, "a", Optional.of(cluster()), 7, registrar));
+        survives(new OrchestratorMessage.Hello(node, "a", Optional.empty(), 0, registrar));
         survives(new OrchestratorMessage.Change(
                 AdminRequests.createTable("t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.getDefaultInstance()),
                 requester));
@@ -82,6 +82,7 @@ class MessageSerializationTest {
         var shortage = new SpaceShortage(MOVE_CAUSE_DRAIN, new NodeId("n1"), 2, 100);
         survives(new OrchestratorReply.Status(7, OptionalInt.of(1), List.of(shortage)));
         survives(new RegistrarMessage.Welcome(cluster()));
+        survives(new RegistrarMessage.MustWait("sentence"));
         survives(new RegistrarMessage.JoinRejected(ErrorReason.NODE_REMOVED, "sentence"));
     }
 

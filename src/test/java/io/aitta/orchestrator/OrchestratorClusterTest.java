@@ -330,6 +330,7 @@ class OrchestratorClusterTest {
                             meta,
                             new FakeNodeAgents(),
                             welcomes::add,
+                            obstacle -> {},
                             (reason, message) -> rejections.add(reason + ": " + message)));
             kit.spawn(Downing.create(health, view::current, client::isAwaited, Duration.ofMinutes(2)));
         }

@@ -72,6 +72,7 @@ class OrchestratorTest {
     private final TestProbe<OrchestratorReply> requester = KIT.createTestProbe();
     private final FakeNodeAgents agents = new FakeNodeAgents();
     private ReconcilerLoop.Decider reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> IDLE;
+    private final TopologyView view = new TopologyView(Topology.EMPTY, "");
     private int expectNodes = 1;
     private int maxQueued = 100;
 
@@ -185,7 +186,7 @@ class OrchestratorTest {
         var stray = KIT.<RegistrarMessage>createTestProbe();
         health.with("n3", NodeState.UP);
         var second = start();
-        second.tell(new Hello(node("n3"), FakeHealth.addressOf("n3"), Optional.of(other), stray.getRef()));
+        second.tell(new Hello(node("n3"), FakeHealth.addressOf("n3"), Optional.of(other), 0, stray.getRef()));
         come(second, "n1", cluster);
         come(second, "n2", cluster);
         assertThat(stray.expectMessageClass(JoinRejected.class).reason()).isEqualTo(ErrorReason.OTHER_CLUSTER);
@@ -193,7 +194,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void anIdWithAnotherDataDirectoryIsRejected() {
+    void aNewDataDirectoryIsWelcomedOnlyWhenTheOtherNodesHaveStoredTheRemovalOfTheFormerOne() {
         var orchestrator = start();
         come(orchestrator, "n1");
         KnownCluster cluster = welcome();
@@ -201,12 +202,30 @@ class OrchestratorTest {
         come(orchestrator, "n2");
         nextWelcomeOf(cluster);
         awaitEpoch(2);
-        for (String id : List.of("n1", "n2")) {
-            var wiped = NodeInfo.unregistered(new NodeId(id), "fresh", "h", 1, 2, 3, "z", 1);
-            orchestrator.tell(new Hello(wiped, FakeHealth.addressOf(id), Optional.empty(), registrar.getRef()));
-            assertThat(rejection().reason()).isEqualTo(ErrorReason.NODE_ID_IN_USE);
-        }
-        assertThat(current().epoch()).isEqualTo(new Epoch(2));
+
+        TestProbe<RegistrarMessage> wiped = KIT.createTestProbe();
+        var n2 = NodeInfo.unregistered(new NodeId("n2"), "fresh", "h", 1, 2, 3, "z", 1);
+        var hello = new Hello(n2, FakeHealth.addressOf("n2"), Optional.empty(), 0, wiped.getRef());
+        orchestrator.tell(hello);
+        assertThat(wiped.expectMessageClass(RegistrarMessage.MustWait.class).why())
+                .contains("[n1] must first learn");
+        orchestrator.tell(
+                new Hello(node("n1"), FakeHealth.addressOf("n1"), Optional.of(cluster), 2, registrar.getRef()));
+        orchestrator.tell(hello);
+        wiped.expectMessageClass(RegistrarMessage.MustWait.class);
+
+        orchestrator.tell(
+                new Hello(node("n1"), FakeHealth.addressOf("n1"), Optional.of(cluster), 3, registrar.getRef()));
+        orchestrator.tell(hello);
+        wiped.expectMessageClass(RegistrarMessage.Welcome.class);
+        assertThat(awaitEpoch(4).node(n2.id())).contains(n2);
+    }
+
+    @Test
+    void nodesThatHaveSeenATopologyNeverBootstrapAnotherCluster() {
+        view.offer(new Topology(new Epoch(7), "theirs", List.of(), Map.of()));
+        come(start(), "n1");
+        registrar.expectNoMessage(Duration.ofMillis(300));
     }
 
     @Test
@@ -216,7 +235,7 @@ class OrchestratorTest {
         KnownCluster cluster = welcome();
         health.with("n1", "pekko://aitta@elsewhere:9999", NodeState.UP);
         awaitRejection(() -> orchestrator.tell(
-                new Hello(node("n1"), "pekko://aitta@elsewhere:9999", Optional.of(cluster), registrar.getRef())));
+                new Hello(node("n1"), "pekko://aitta@elsewhere:9999", Optional.of(cluster), 0, registrar.getRef())));
         come(orchestrator, "n1", cluster);
         // More rejections may come first, because the other process said hello several times.
         assertThat(next(Welcome.class).cluster().clusterId()).isEqualTo(cluster.clusterId());
@@ -230,7 +249,8 @@ class OrchestratorTest {
         awaitEpoch(1);
         health.with("n1", NodeState.UNREACHABLE).with("n1", "pekko://aitta@elsewhere:9999", NodeState.UP);
         var moved = NodeInfo.unregistered(new NodeId("n1"), "i-n1", "elsewhere", 1, 2, 3, "z", 1);
-        orchestrator.tell(new Hello(moved, "pekko://aitta@elsewhere:9999", Optional.of(cluster), registrar.getRef()));
+        orchestrator.tell(
+                new Hello(moved, "pekko://aitta@elsewhere:9999", Optional.of(cluster), 0, registrar.getRef()));
         nextWelcomeOf(cluster);
         assertThat(awaitEpoch(2).node(new NodeId("n1")).orElseThrow().message().getGrpcEndpoint())
                 .startsWith("elsewhere:");
@@ -294,7 +314,7 @@ class OrchestratorTest {
         new Random(1).nextBytes(noise);
         var huge = NodeInfo.unregistered(new NodeId("n2"), HexFormat.of().formatHex(noise), "n2", 1, 2, 3, "z", 1);
         health.with("n2", NodeState.UP);
-        orchestrator.tell(new Hello(huge, FakeHealth.addressOf("n2"), Optional.empty(), registrar.getRef()));
+        orchestrator.tell(new Hello(huge, FakeHealth.addressOf("n2"), Optional.empty(), 0, registrar.getRef()));
 
         orchestrator.tell(drop("default", LONG));
         assertThat(requester
@@ -821,7 +841,7 @@ class OrchestratorTest {
                 Duration.ofMillis(50),
                 new Reconciler.Settings(8, 2, 4, 1, 1, 1, 1, true, SplitSettings.MANUAL));
         // The other parts are for the registrar.
-        var node = new Orchestrator.Node(null, null, null, health, meta, agents, null, null);
+        var node = new Orchestrator.Node(null, null, view, health, meta, agents, null, null, null);
         return KIT.spawn(Orchestrator.create(settings, node, () -> reconciling, topology -> last = topology));
     }
 
@@ -842,7 +862,7 @@ class OrchestratorTest {
             health.with(name, NodeState.UP);
         }
         orchestrator.tell(
-                new Hello(node(name), FakeHealth.addressOf(name), Optional.ofNullable(known), registrar.getRef()));
+                new Hello(node(name), FakeHealth.addressOf(name), Optional.ofNullable(known), 0, registrar.getRef()));
     }
 
     private KnownCluster welcome() {

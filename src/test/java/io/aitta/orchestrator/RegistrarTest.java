@@ -153,6 +153,7 @@ class RegistrarTest {
                 new FakeMeta(),
                 new FakeNodeAgents(),
                 told::add,
+                obstacle -> {},
                 (reason, message) -> rejections.add(reason + ": " + message));
         return KIT.spawn(
                 Registrar.create(node, FakeHealth.addressOf("n1"), orchestrator.getRef(), Duration.ofMinutes(1)));

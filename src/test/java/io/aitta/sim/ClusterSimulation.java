@@ -134,6 +134,22 @@ final class ClusterSimulation {
         return world;
     }
 
+    /** Like {@link #run}, and nodes also lose their disks. Returns how often one has rejoined. */
+    static int runWithLostDisks(long seed, int partitions) {
+        var world =
+                new ClusterSimulation(new SplittableRandom(seed), 300 * Plan.MS, 0, ClusterBug.NONE, partitions, null);
+        world.begin();
+        world.trouble.begin();
+        world.every(1_000 * Plan.MS, () -> {
+            if (world.troubled) {
+                world.trouble.loseDisk();
+            }
+        });
+        world.scheduler.runUntil(TROUBLE_NANOS);
+        world.end();
+        return world.trouble.rejoined();
+    }
+
     private void found(int partitions) {
         List<NodeInfo> initialVoters =
                 IntStream.rangeClosed(1, NODES).mapToObj(this::info).toList();
@@ -314,7 +330,7 @@ final class ClusterSimulation {
         later(() -> change(command));
     }
 
-    private void change(TopologyCommand command) {
+    void change(TopologyCommand command) {
         if (TopologyState.decide(topology, command) instanceof Decision.Changed changed) {
             write(topology, command, changed);
         }

@@ -1,5 +1,6 @@
 package io.aitta.sim;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.fail;
 
 import io.aitta.Tier;
@@ -41,6 +42,22 @@ class ClusterSimulationTest {
             splits += world.topology().partitionsOf("t").size() - FEW_PARTITIONS;
         }
         System.out.printf("%d clusters of %d partitions, %d moves, %d splits%n", count, FEW_PARTITIONS, moves, splits);
+    }
+
+    @Test
+    @Tag("slow")
+    void nodesThatLoseTheirDisksRejoinWithoutAForgottenVoteOrEntry() {
+        int rejoined = 0;
+        long count = Tier.seeds("aitta.sim.clusters", 10, 10);
+        for (long seed = 1; seed <= count; seed++) {
+            try {
+                rejoined += ClusterSimulation.runWithLostDisks(seed, 8);
+            } catch (AssertionError | RuntimeException broken) {
+                throw new AssertionError("seed " + seed + ": " + broken, broken);
+            }
+        }
+        System.out.printf("%d nodes have rejoined in %d clusters%n", rejoined, count);
+        assertThat(rejoined).isPositive();
     }
 
     @ParameterizedTest

@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.raft.Membership;
 import io.aitta.topology.Halving;
 import io.aitta.topology.Move;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Preference;
 import io.aitta.topology.Topology;
@@ -11,6 +12,7 @@ import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.ByAdmin;
 import io.aitta.topology.rules.AdminRequests;
 import io.aitta.topology.rules.Decision;
+import io.aitta.topology.rules.RejoinRules;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -25,6 +27,7 @@ final class ClusterTrouble {
     private static final int MAX_NODES = 10;
 
     private final ClusterSimulation world;
+    private int rejoined;
 
     ClusterTrouble(ClusterSimulation world) {
         this.world = world;
@@ -98,6 +101,39 @@ final class ClusterTrouble {
         if (survives) {
             victim.die();
         }
+    }
+
+    /** Kills a node, which then tries to register with a new data directory until it succeeds. */
+    void loseDisk() {
+        SimNode victim = any(List.copyOf(world.nodes()));
+        NodeInfo known = world.topology().node(victim.id).orElse(null);
+        if (known != null && victim.life() != SimNode.Life.DEAD) {
+            kill(victim);
+            if (victim.life() == SimNode.Life.DEAD) {
+                String incarnation = known.incarnation() + "+";
+                rejoin(
+                        victim,
+                        NodeInfo.unregistered(victim.id, incarnation, "h", 1, 2, 3, known.zone(), known.weight()));
+            }
+        }
+    }
+
+    private void rejoin(SimNode node, NodeInfo wiped) {
+        Topology now = world.topology();
+        var stored = world.nodes().stream()
+                .collect(Collectors.toMap(
+                        one -> one.id, one -> one.topology().epoch().value()));
+        world.change(new TopologyCommand.RegisterNode(wiped, RejoinRules.uninformed(now, node.id, stored)));
+        if (world.topology().node(node.id).map(NodeInfo::incarnation).equals(Optional.of(wiped.incarnation()))) {
+            node.rejoin();
+            rejoined++;
+        } else {
+            world.scheduler.after(TICK_NANOS, () -> rejoin(node, wiped));
+        }
+    }
+
+    int rejoined() {
+        return rejoined;
     }
 
     private boolean survives(SimGroup group, Set<NodeId> gone) {

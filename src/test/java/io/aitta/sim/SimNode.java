@@ -116,8 +116,22 @@ final class SimNode {
     void restart() {
         if (life == Life.DOWN) {
             become(Life.RUNNING);
-            List.copyOf(members.values()).forEach(SimMember::start);
+            for (SimMember member : List.copyOf(members.values())) {
+                member.start();
+                // The crash may have come before the bootstrap was durable.
+                topology.partition(member.group.id)
+                        .filter(partition -> partition.initialVoters().contains(id))
+                        .ifPresent(partition -> member.tell(new Input.Bootstrap(member.group.initial)));
+            }
         }
+    }
+
+    /** A dead node returns with an empty disk. None of its groups may count on its former replicas any more. */
+    void rejoin() {
+        members.keySet().forEach(held -> world.checks.dropped(id, held));
+        members.clear();
+        topology = Topology.EMPTY;
+        become(Life.RUNNING);
     }
 
     private void become(Life next) {

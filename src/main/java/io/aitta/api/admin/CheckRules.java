@@ -212,7 +212,7 @@ final class CheckRules {
                     case DISK_SLOW -> ". Repair the disk, or move the node's replicas away: aitta node drain " + node;
                     case CORRUPT -> ". Check its disk and its log, and stop no other node until it is repaired";
                     // The messages of these faults already say what to do, or that the node recovers on its own.
-                    case ISOLATED, REMOVED -> "";
+                    case ISOLATED, REMOVED, REJOINING -> "";
                 };
         add(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, fault.message() + advice).setNode(node.value());
     }
@@ -437,7 +437,16 @@ final class CheckRules {
     }
 
     private void noPrimary(Partition partition) {
-        if (partition.hasParent() && partition.getTerm() == 0) {
+        var topology = cluster.topology();
+        if (!isMeta(partition)
+                && topology.partition(partition.getTable(), partition.getPartition())
+                        .filter(topology::hasLostAllReplicas)
+                        .isPresent()) {
+            about(
+                    CHECK_VERDICT_CRITICAL,
+                    partition,
+                    "has lost all its replicas. Drop the table, and restore it from a backup (docs/RECOVERY.md)");
+        } else if (partition.hasParent() && partition.getTerm() == 0) {
             // The store's flush can outlast the recheck. If the nodes are down, the parent is critical.
             about(CHECK_VERDICT_DEGRADED, partition, "has not started yet: its requests wait for the split");
         } else if (isMeta(partition)) {

@@ -45,6 +45,9 @@ import org.slf4j.LoggerFactory;
  * greeting, and is kept for as long as the topology has the node. Heartbeats and silence are reported to the
  * {@link HealthMonitor}.
  *
+ * <p>Raft knows a peer only by its node id. So the Raft messages of a data directory that the topology has fenced
+ * ({@link Topology#isFenced}) are dropped, and its node does not count as connected. It can still send requests.
+ *
  * <p>Memory is bounded by three connections for each known node, and {@value #MAX_UNAUTHENTICATED} that have not been
  * accepted yet.
  *
@@ -74,7 +77,7 @@ public final class PeerConnections implements AutoCloseable {
      */
     public record Identity(String host, String incarnation, Supplier<Topology> topology) {}
 
-    private record Inbound(long process, Socket socket) {}
+    private record Inbound(long process, String incarnation, Socket socket) {}
 
     private final ServerSocket server;
     private final InetSocketAddress source;
@@ -346,15 +349,13 @@ public final class PeerConnections implements AutoCloseable {
      */
     private boolean isAcceptable(PeerGreeting greeting) {
         var node = new NodeId(greeting.getFromNode());
-        boolean isMember = health.members().stream()
-                .anyMatch(member -> member.node().equals(node) && member.process() == greeting.getProcess());
-        boolean isRegistered = identity.topology()
-                .get()
-                .node(node)
+        var topology = identity.topology().get();
+        boolean isRegistered = topology.node(node)
                 .filter(known -> known.incarnation().equals(greeting.getIncarnation()))
+                .filter(known -> !topology.isRemoved(known.incarnation()))
                 .isPresent();
         var connected = inbound.get(node);
-        return (isMember || isRegistered)
+        return (isMember(node, greeting.getProcess()) || isRegistered)
                 && greeting.getToNode().equals(health.self().value())
                 && !node.equals(health.self())
                 && (connected == null || connected.process() == greeting.getProcess());
@@ -377,12 +378,20 @@ public final class PeerConnections implements AutoCloseable {
         }
     }
 
+    private boolean isMember(NodeId node, long process) {
+        return health.members().stream().anyMatch(member -> member.node().equals(node) && member.process() == process);
+    }
+
+    private boolean isFenced(NodeId node, Inbound connection) {
+        return identity.topology().get().isFenced(node, connection.incarnation());
+    }
+
     private void receive(PeerGreeting greeting, Socket socket, DataInputStream in) throws IOException {
         var node = new NodeId(greeting.getFromNode());
         // After a pause, the backlog has connections that their sender abandoned long ago. They close before the first
         // heartbeat, and must not replace the current one.
         var first = PeerCodec.decodeHeartbeat(PeerFrames.read(in, Type.HEARTBEAT));
-        var connection = new Inbound(greeting.getProcess(), socket);
+        var connection = new Inbound(greeting.getProcess(), greeting.getIncarnation(), socket);
         var replaced = inbound.put(node, connection);
         boolean isSilent = false;
         try {
@@ -419,14 +428,22 @@ public final class PeerConnections implements AutoCloseable {
         if (!batch.from().equals(node)) {
             throw new IllegalArgumentException("node " + node + " has sent a message of node " + batch.from());
         }
-        receiver.accept(batch);
+        var connection = inbound.get(node);
+        if (connection != null && !isFenced(node, connection)) {
+            receiver.accept(batch);
+        }
     }
 
     private void heard(NodeId node, Inbound connection, Heartbeat heartbeat) {
+        boolean isFenced = isFenced(node, connection);
+        if (isFenced && !isMember(node, connection.process())) {
+            // It would keep the node's other process from connecting.
+            close(connection.socket());
+        }
         // The monitor's lock orders this against the loss of the same node.
         synchronized (health) {
             if (inbound.get(node) == connection) {
-                health.heard(node, connection.process(), heartbeat);
+                health.heard(node, connection.process(), isFenced ? heartbeat.withoutReplicas() : heartbeat);
             }
         }
         if (!heartbeat.hearsYou()) {

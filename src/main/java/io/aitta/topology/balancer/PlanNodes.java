@@ -88,7 +88,12 @@ final class PlanNodes {
 
     /** Whether an administrator has declared the node lost. Its replicas then count as lost. */
     boolean isGoneForGood(int node) {
-        return infos.get(node).lost();
+        return infos.get(node).isDeclaredLost();
+    }
+
+    /** Whether the node waits to rejoin with a new data directory. If it is up, it is back with its former one. */
+    boolean hasLostDisk(int node) {
+        return infos.get(node).hasLostDisk() && !up[node];
     }
 
     boolean isDraining(int node) {

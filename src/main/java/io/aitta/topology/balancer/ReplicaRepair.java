@@ -59,7 +59,8 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
             if (!nodes.isLost(voter)) {
                 continue;
             }
-            boolean needless = holding.voters().size() > holding.wanted();
+            // A node with a new disk rejoins only when its former replicas are gone, so they wait for no replacement.
+            boolean needless = holding.voters().size() > holding.wanted() || nodes.hasLostDisk(voter);
             Optional<PlannedMove> replaced =
                     needless ? Optional.empty() : replaced(holding, target, voter, MOVE_CAUSE_REPAIR);
             if (replaced.isPresent()) {
@@ -194,7 +195,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
             if (!nodes.isLost(learner)) {
                 continue;
             }
-            boolean needless = isNeedless(holding, learner);
+            boolean needless = isNeedless(holding, learner) || nodes.hasLostDisk(learner);
             Optional<Integer> to = needless ? Optional.empty() : nodeForLearner(holding, target, nodes.zoneOf(learner));
             if (to.isPresent()) {
                 return Optional.of(replaceLearner(holding, learner, to.get(), MOVE_CAUSE_REPAIR));

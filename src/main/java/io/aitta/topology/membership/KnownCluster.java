@@ -3,6 +3,7 @@ package io.aitta.topology.membership;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.topology.Epoch;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.Topology;
@@ -29,6 +30,11 @@ public record KnownCluster(String clusterId, Epoch asOf, List<MetaMember> meta) 
         /** An initial voter. */
         public MetaMember(NodeId node, String incarnation) {
             this(node, incarnation, true);
+        }
+
+        /** Whether a node has this member's id, but another data directory. */
+        public boolean isReplacedBy(NodeInfo other) {
+            return node.equals(other.id()) && !incarnation.equals(other.incarnation());
         }
     }
 

@@ -124,7 +124,8 @@ final class MoveDriver {
         if (move.to().isPresent()) {
             NodeId to = move.to().get();
             if (now.topology().node(to).filter(NodeInfo::lost).isPresent()) {
-                return "node " + to + " was declared lost";
+                boolean isDeclared = now.topology().node(to).orElseThrow().isDeclaredLost();
+                return "node " + to + (isDeclared ? " was declared lost" : " has lost its data directory");
             }
             if (now.capacity().isFull(to)) {
                 // As a voter, the new replica would make the partition reject writes.

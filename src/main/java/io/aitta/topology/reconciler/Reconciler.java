@@ -272,7 +272,8 @@ public final class Reconciler {
     /** Commands that remove the nodes that were declared lost and no longer hold replicas. */
     private List<TopologyCommand> removals(Topology topology, Set<NodeId> up) {
         return topology.nodes().stream()
-                .filter(node -> node.lost() && topology.partitionsOn(node.id()).isEmpty())
+                .filter(node -> node.isDeclaredLost()
+                        && topology.partitionsOn(node.id()).isEmpty())
                 .<TopologyCommand>map(node -> new ByAdmin(
                         RemoveNodeRequest.newBuilder()
                                 .setNode(node.id().value())

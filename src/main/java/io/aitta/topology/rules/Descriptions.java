@@ -57,7 +57,7 @@ final class Descriptions {
 
     static String overrides(NodeInfo node) {
         var words = new ArrayList<String>();
-        if (node.lost()) {
+        if (node.isDeclaredLost()) {
             words.add("declared lost");
         } else if (node.draining()) {
             words.add("drained" + node.replacedBy().map(to -> " to node " + to).orElse(""));

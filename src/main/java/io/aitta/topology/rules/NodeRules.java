@@ -44,17 +44,18 @@ final class NodeRules {
                     removed.getIncarnation().equals(node.incarnation()),
                     ErrorReason.NODE_REMOVED,
                     "node " + removed.getNode() + " was removed from the cluster in epoch " + removed.getRemovedEpoch()
-                            + " and its data directory is out of date; to use it again, start it with an empty data"
-                            + " directory");
+                            + ", and its data directory is out of date. To use the node again, delete the content of that"
+                            + " directory (on Kubernetes: its PersistentVolumeClaim) and start it: it then joins as a new node");
         }
         NodeInfo known = topology.node(node.id()).orElse(null);
         if (known == null) {
-            return withBalance(topology, add(topology.toBuilder(), node), true);
+            return register.uninformed().isEmpty()
+                    ? withBalance(topology, add(topology.toBuilder(), node), true)
+                    : topology.toBuilder();
         }
-        Validation.rejectIf(
-                !known.incarnation().equals(node.incarnation()),
-                ErrorReason.NODE_ID_IN_USE,
-                TopologyState.nodeIdInUse(node.id()));
+        if (!known.incarnation().equals(node.incarnation())) {
+            return RejoinRules.nextStep(topology, known, register);
+        }
         var changed = node.withOverridesOf(known);
         var next = topology.toBuilder();
         if (!changed.release().equals(known.release())) {
@@ -63,10 +64,12 @@ final class NodeRules {
                             "node %s runs release %s",
                             node.id(), changed.release().name());
         }
-        if (!changed.withRelease(known.release()).equals(known)) {
+        if (known.hasLostDisk()) {
+            next.put(changed).describe("node %s is back with its former data directory", node.id());
+        } else if (!changed.withRelease(known.release()).equals(known)) {
             next.put(changed).describe("node %s changed its address, zone or weight", Descriptions.of(changed));
         }
-        return withBalance(topology, next, affectsBalance(known, changed));
+        return withBalance(topology, next, known.hasLostDisk() || affectsBalance(known, changed));
     }
 
     static TopologyBuilder add(TopologyBuilder next, NodeInfo node) {

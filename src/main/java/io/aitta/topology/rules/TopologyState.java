@@ -1,7 +1,6 @@
 package io.aitta.topology.rules;
 
 import io.aitta.common.KeyHash;
-import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
@@ -91,12 +90,6 @@ public final class TopologyState {
         return changes.isEmpty()
                 ? new Decision.Unchanged()
                 : new Decision.Changed(working.toBuilder().build(), changes);
-    }
-
-    /** The message for a node whose data directory is not the one that the cluster knows. */
-    public static String nodeIdInUse(NodeId id) {
-        return "the cluster knows node " + id + " with another data directory; start it with that directory, or with"
-                + " another --node-id: it will be used as a new node";
     }
 
     private static TopologyBuilder bootstrap(Topology topology, TopologyCommand.BootstrapCluster bootstrap) {

@@ -171,6 +171,44 @@ class PeerConnectionsTest {
     }
 
     @Test
+    void aMemberWithAnotherDataDirectoryCountsOnlyWhenTheFormerOneIsRemoved() throws Exception {
+        topology = topologyWith("former-directory-of-");
+        var one = open(N1, 1);
+        var two = open(N2, 2);
+        introduce(one, two);
+        Await.until(
+                "they are linked",
+                Duration.ofSeconds(10),
+                () -> two.health().linkedProcess(N1).isPresent()
+                        && one.health().linkedProcess(N2).isPresent());
+        assertThat(two.health().isConnected(N1)).isFalse();
+        one.send(message(1));
+        assertThat(received.poll(300, TimeUnit.MILLISECONDS)).isNull();
+
+        topology =
+                topology.toBuilder().removeDirectoryOf(N1).removeDirectoryOf(N2).build();
+        connect(one, two);
+        one.send(message(2));
+        Await.until("a message arrives", Duration.ofSeconds(10), () -> received.contains(message(2)));
+    }
+
+    @Test
+    void aProcessWhoseDataDirectoryIsRemovedIsDisconnected() throws Exception {
+        topology = topologyWith("directory-of-");
+        var one = open(N1, 1);
+        var two = open(N2, 2);
+        connect(one, two);
+        two.sees(two.member());
+
+        topology = topology.toBuilder().removeDirectoryOf(N1).build();
+        one.send(message(1));
+        Await.until("n1 is lost", Duration.ofSeconds(10), () -> !two.health()
+                .heartbeatFor(N1)
+                .hearsYou());
+        assertThat(received).isEmpty();
+    }
+
+    @Test
     void aConnectionIsClosedWhenTheClusterVersionBecomesTooHighForItsNodes() throws Exception {
         topology = topologyWith("directory-of-");
         var one = open(N1, 1);

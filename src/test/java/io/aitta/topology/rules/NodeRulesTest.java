@@ -258,7 +258,7 @@ class NodeRulesTest {
                         .build());
         Rejection back = cluster.rejected(register("n4"));
         assertThat(back.reason()).isEqualTo(ErrorReason.NODE_REMOVED);
-        assertThat(back.message()).contains("n4").contains("epoch 3").contains("empty data directory");
+        assertThat(back.message()).contains("n4").contains("epoch 3").contains("delete the content");
         assertThat(cluster.rejected(drain("n4")).message()).contains("removed in epoch 3");
 
         cluster.accept(new RegisterNode(NodeInfo.unregistered(id("n4"), "i-new", "n4", 1, 2, 3, "z", 1)));

@@ -269,18 +269,6 @@ class TopologyStateTest {
     }
 
     @Test
-    void aNodeIdWithAnotherDataDirectoryIsRejected() {
-        NodeInfo known = node("n1", 1);
-        var other = NodeInfo.unregistered(known.id(), "other", "n1", 1, 2, 3, known.zone(), 1);
-        Rejection rejection = rejected(new RegisterNode(other));
-        assertThat(rejection.reason()).isEqualTo(ErrorReason.NODE_ID_IN_USE);
-        assertThat(rejection.message())
-                .contains("n1")
-                .contains("another data directory")
-                .contains("--node-id");
-    }
-
-    @Test
     void onlyReportsWithNewInformationAreAccepted() {
         PartitionId first = topology.table("default").orElseThrow().partition(0);
         accept(reports(report(first, 3, "n2"), report(first, 2, "n1"), report(PartitionId.META, 1, "n1")));

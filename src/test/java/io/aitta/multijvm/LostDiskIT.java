@@ -1,0 +1,113 @@
+package io.aitta.multijvm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.Await;
+import io.aitta.cli.Shell;
+import io.aitta.config.Directories;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.Role;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Nodes lose their disks, and the cluster recovers as docs/RECOVERY.md describes. */
+@Timeout(600)
+class LostDiskIT {
+    private static final Duration LIMIT = Duration.ofSeconds(120);
+
+    @RegisterExtension
+    final Stage stage = new Stage();
+
+    @Test
+    void aNodeRejoinsUnderItsIdUnlessItsDiskHadTheOnlyReplica() throws IOException {
+        var cluster = stage.cluster(Cluster.Plan.of(3)).start();
+        cluster.awaitWhole();
+        var commands = new AdminCommands(cluster);
+        var client = cluster.client(LIMIT);
+        client.admin().createTable(table("t", 3, 3));
+        client.admin().createTable(table("single", 1, 1));
+        client.table("single").set("a", "1").await();
+        var victim = cluster.node(commands.describe("single", 0).getReplicas(0).getNode());
+        var shell = new Shell(cluster.allBut(victim).get(0).endpoint().toString());
+
+        try (var load = Load.on(cluster, "t", stage.random())) {
+            load.awaitProgress();
+            Path disk = takeDiskOf(victim);
+            cluster.begin(victim);
+            Probes.awaitFailure(victim, "/ready", "had the only replica of single/0");
+            awaitOutput(shell, "single/0 has lost all its replicas", "check");
+            stage.say("%s waits, because it had the only replica of a table", victim);
+
+            giveDiskTo(victim, disk);
+            cluster.restart(victim);
+            assertThat(client.table("single").get("a").await().orElseThrow().utf8())
+                    .isEqualTo("1");
+            client.admin()
+                    .dropTable(DropTableRequest.newBuilder().setName("single").build());
+            commands.awaitSettled();
+            load.awaitProgress();
+            stage.say("its disk is back, and so is the table");
+
+            disk = takeDiskOf(victim);
+            cluster.restart(victim);
+            assertThat(cluster.topology().getPartitionsList())
+                    .as("it is ready only with all its votes")
+                    .allMatch(partition -> partition.getReplicasList().stream()
+                                    .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)
+                                    .count()
+                            == 3);
+            stage.say("it has rejoined with an empty disk");
+            load.awaitProgress();
+            awaitOutput(shell, "3 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");
+
+            giveDiskTo(victim, disk);
+            cluster.begin(victim);
+            awaitExit(victim, "its data directory is out of date");
+            load.awaitProgress();
+            load.verify();
+            stage.say(load.summary());
+        }
+    }
+
+    private static CreateTableRequest table(String name, int partitions, int replicas) {
+        return CreateTableRequest.newBuilder()
+                .setName(name)
+                .setPartitions(partitions)
+                .setReplicas(replicas)
+                .build();
+    }
+
+    /** Kills the node, and returns where its data is now. */
+    private static Path takeDiskOf(NodeProcess node) throws IOException {
+        node.kill();
+        return Files.move(node.dataDir(), node.dataDir().resolveSibling(node.id + "-former"));
+    }
+
+    private static void giveDiskTo(NodeProcess node, Path disk) throws IOException {
+        node.kill();
+        Directories.delete(node.dataDir());
+        Files.move(disk, node.dataDir());
+    }
+
+    private static void awaitExit(NodeProcess node, String message) {
+        Await.until(node + " has exited", LIMIT, () -> !node.isAlive());
+        assertThat(node.awaitExit()).isEqualTo(3);
+        assertThat(node.log()).contains(message);
+    }
+
+    private static void awaitOutput(Shell shell, String expected, String... command) {
+        var output = new AtomicReference<>("");
+        Await.until(() -> "'" + expected + "' is in: " + output.get(), LIMIT, () -> {
+            var result = shell.run(command);
+            output.set(result.out() + result.err());
+            return output.get().contains(expected);
+        });
+    }
+}

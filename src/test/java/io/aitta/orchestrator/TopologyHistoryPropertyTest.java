@@ -96,8 +96,10 @@ class TopologyHistoryPropertyTest {
         for (NodeInfo node : topology.nodes()) {
             node.replacedBy().ifPresent(replacement -> assertThat(topology.node(replacement))
                     .isPresent());
-            assertThat(topology.removed())
-                    .noneMatch(removed -> removed.getIncarnation().equals(node.incarnation()));
+            if (topology.isRemoved(node.incarnation())) {
+                assertThat(node.hasLostDisk()).as("it waits for its new data directory").isTrue();
+                assertThat(topology.partitionsOn(node.id())).isEmpty();
+            }
         }
         assertThat(topology.nodes()).isNotEmpty();
         assertThat(topology.table("_meta")).isPresent();

@@ -53,7 +53,7 @@ final class ClusterChecks {
     }
 
     /**
-     * Checks the removal of a voter. It is allowed only for a move, or if the topology does not list the replica. If a
+     * Checks the removal of a voter. It is allowed only for a move, during one if its node is lost, or if the topology does not list the replica. If a
      * live voter is replaced, its successor must be in its place. A majority of the remaining voters must be live.
      */
     private void removed(ReplicaCommand.Remove remove, Membership before, SimMember primary) {
@@ -66,7 +66,7 @@ final class ClusterChecks {
         boolean isFrom = move != null && move.from().filter(leaving::equals).isPresent();
         boolean isTo = move != null && move.to().filter(leaving::equals).isPresent();
         unless(
-                isFrom || isTo && move.cancelling() || !partition.isHeldBy(leaving),
+                isFrom || isTo && move.cancelling() || !partition.isHeldBy(leaving) || move != null && topology.node(leaving).orElseThrow().lost(),
                 "%s is removed from %s, but %s and there is %s",
                 leaving,
                 id,

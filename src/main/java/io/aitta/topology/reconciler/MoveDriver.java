@@ -1,5 +1,6 @@
 package io.aitta.topology.reconciler;
 
+import java.util.Optional;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 
 import io.aitta.common.NodeId;
@@ -151,6 +152,9 @@ final class MoveDriver {
 
     private void step(Move move, PartitionReport report, ReconcileContext now) {
         MoveSteps.Next next = MoveSteps.next(move, report);
+        if (next.equals(MoveSteps.NO_MAJORITY)) {
+            next = withoutLostVoter(report, now).orElse(next);
+        }
         if (next instanceof MoveSteps.Next.End over) {
             ends.add(explained(move, over.end(), now.times()));
         } else if (next instanceof MoveSteps.Next.Tell tell) {
@@ -161,6 +165,18 @@ final class MoveDriver {
             }
         }
         slowDown(move, report, now);
+    }
+
+    /**
+     * A move that waits for a voter that is lost for good would block that voter's repair for ever. So the voter leaves the
+     * group now, and the topology after the move ({@link MembershipAudit}).
+     */
+    private static Optional<MoveSteps.Next> withoutLostVoter(PartitionReport report, ReconcileContext now) {
+        return report.membership().voters().stream()
+                .filter(voter -> !report.isReachable(voter))
+                .filter(voter -> now.topology().node(voter).filter(NodeInfo::lost).isPresent())
+                .findFirst()
+                .map(voter -> MoveSteps.remove(voter, report));
     }
 
     /** Marks a cancelled move as failed if the orchestrator itself cancelled it. */

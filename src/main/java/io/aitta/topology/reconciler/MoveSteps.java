@@ -1,5 +1,6 @@
 package io.aitta.topology.reconciler;
 
+import io.aitta.topology.NodeInfo;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 
 import io.aitta.common.NodeId;
@@ -35,6 +36,9 @@ import java.util.Optional;
 public final class MoveSteps {
     /** A voter that lacks at most this many entries can take over as primary almost immediately. */
     static final int CLOSE_ENTRIES = 64;
+
+    /** The next step would leave the group without a working majority. */
+    static final Next NO_MAJORITY = new Next.Wait("waiting for a majority");
 
     private MoveSteps() {}
 
@@ -112,7 +116,7 @@ public final class MoveSteps {
         }
         return report.hasMajorityOf(members.promoted(to))
                 ? tell(new ReplicaCommand.Promote(report.partition(), report.primary(), report.term(), to))
-                : Optional.of(new Next.Wait("waiting for a majority"));
+                : Optional.of(NO_MAJORITY);
     }
 
     private static Next nextForOldReplica(Move move, PartitionReport report) {
@@ -187,7 +191,7 @@ public final class MoveSteps {
         Membership left = report.membership().without(member);
         return report.hasMajorityOf(left)
                 ? new Next.Tell(new ReplicaCommand.Remove(report.partition(), report.primary(), report.term(), member))
-                : new Next.Wait("waiting for a majority");
+                : NO_MAJORITY;
     }
 
     private static Optional<Next> tell(ReplicaCommand command) {
@@ -216,7 +220,8 @@ public final class MoveSteps {
         } else if (command instanceof ReplicaCommand.Promote promote) {
             return isAddedBy(promote.learner(), move) && move.role() == ReplicaInfo.Role.VOTER;
         } else if (command instanceof ReplicaCommand.Remove remove) {
-            return !partition.isHeldBy(remove.member()) || isRemovedBy(remove, move);
+            boolean isLost = topology.node(remove.member()).filter(NodeInfo::lost).isPresent();
+            return !partition.isHeldBy(remove.member()) || isRemovedBy(remove, move) || move != null && isLost;
         } else if (command instanceof ReplicaCommand.Recover recover) {
             return partition.recovering() && partition.voters().equals(recover.survivors());
         }

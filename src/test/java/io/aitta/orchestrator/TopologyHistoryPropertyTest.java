@@ -97,7 +97,9 @@ class TopologyHistoryPropertyTest {
             node.replacedBy().ifPresent(replacement -> assertThat(topology.node(replacement))
                     .isPresent());
             if (topology.isRemoved(node.incarnation())) {
-                assertThat(node.hasLostDisk()).as("it waits for its new data directory").isTrue();
+                assertThat(node.hasLostDisk())
+                        .as("it waits for its new data directory")
+                        .isTrue();
                 assertThat(topology.partitionsOn(node.id())).isEmpty();
             }
         }

@@ -66,7 +66,10 @@ final class ClusterChecks {
         boolean isFrom = move != null && move.from().filter(leaving::equals).isPresent();
         boolean isTo = move != null && move.to().filter(leaving::equals).isPresent();
         unless(
-                isFrom || isTo && move.cancelling() || !partition.isHeldBy(leaving) || move != null && topology.node(leaving).orElseThrow().lost(),
+                isFrom
+                        || isTo && move.cancelling()
+                        || !partition.isHeldBy(leaving)
+                        || move != null && topology.node(leaving).orElseThrow().lost(),
                 "%s is removed from %s, but %s and there is %s",
                 leaving,
                 id,

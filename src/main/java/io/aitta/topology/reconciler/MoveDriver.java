@@ -1,6 +1,5 @@
 package io.aitta.topology.reconciler;
 
-import java.util.Optional;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 
 import io.aitta.common.NodeId;
@@ -18,6 +17,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -174,7 +174,8 @@ final class MoveDriver {
     private static Optional<MoveSteps.Next> withoutLostVoter(PartitionReport report, ReconcileContext now) {
         return report.membership().voters().stream()
                 .filter(voter -> !report.isReachable(voter))
-                .filter(voter -> now.topology().node(voter).filter(NodeInfo::lost).isPresent())
+                .filter(voter ->
+                        now.topology().node(voter).filter(NodeInfo::lost).isPresent())
                 .findFirst()
                 .map(voter -> MoveSteps.remove(voter, report));
     }

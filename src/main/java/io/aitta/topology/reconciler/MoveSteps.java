@@ -1,6 +1,5 @@
 package io.aitta.topology.reconciler;
 
-import io.aitta.topology.NodeInfo;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 
 import io.aitta.common.NodeId;
@@ -9,6 +8,7 @@ import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.topology.Move;
 import io.aitta.topology.Move.Outcome;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.Topology;
@@ -220,7 +220,8 @@ public final class MoveSteps {
         } else if (command instanceof ReplicaCommand.Promote promote) {
             return isAddedBy(promote.learner(), move) && move.role() == ReplicaInfo.Role.VOTER;
         } else if (command instanceof ReplicaCommand.Remove remove) {
-            boolean isLost = topology.node(remove.member()).filter(NodeInfo::lost).isPresent();
+            boolean isLost =
+                    topology.node(remove.member()).filter(NodeInfo::lost).isPresent();
             return !partition.isHeldBy(remove.member()) || isRemovedBy(remove, move) || move != null && isLost;
         } else if (command instanceof ReplicaCommand.Recover recover) {
             return partition.recovering() && partition.voters().equals(recover.survivors());

@@ -196,6 +196,11 @@ final class Validation {
 
     static void requireNotDraining(NodeInfo node) {
         rejectIf(
+                node.hasLostDisk(),
+                ErrorReason.NODE_NOT_UP,
+                "node " + node.id()
+                        + " has lost its data directory; wait until it has rejoined, or choose another one");
+        rejectIf(
                 node.draining(),
                 ErrorReason.NODE_NOT_UP,
                 "node " + node.id()

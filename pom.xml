@@ -49,6 +49,7 @@
     <luajava.version>4.0.2</luajava.version>
     <jffi.version>1.3.13</jffi.version>
     <jackson.version>2.23.0</jackson.version>
+    <aws.version>2.59.7</aws.version>
     <picocli.version>4.7.7</picocli.version>
     <jline.version>3.30.4</jline.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
@@ -197,6 +198,16 @@
     <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-exporter-sender-jdk</artifactId></dependency>
     <!-- For the aitta command. An application that embeds a node has its own logging backend. -->
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><version>${logback.version}</version><optional>true</optional></dependency>
+    <!-- For backups to S3, which only the aitta command makes. Of the SDK's HTTP clients, the JDK's needs no further library. -->
+    <dependency>
+      <groupId>software.amazon.awssdk</groupId><artifactId>s3</artifactId><version>${aws.version}</version><optional>true</optional>
+      <exclusions>
+        <exclusion><groupId>software.amazon.awssdk</groupId><artifactId>apache-client</artifactId></exclusion>
+        <exclusion><groupId>software.amazon.awssdk</groupId><artifactId>apache5-client</artifactId></exclusion>
+        <exclusion><groupId>software.amazon.awssdk</groupId><artifactId>netty-nio-client</artifactId></exclusion>
+      </exclusions>
+    </dependency>
+    <dependency><groupId>software.amazon.awssdk</groupId><artifactId>url-connection-client</artifactId><version>${aws.version}</version><optional>true</optional></dependency>
     <!-- For the test kit. -->
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><scope>provided</scope></dependency>
 

@@ -131,6 +131,23 @@ groups:
           summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires within two days, or has expired"
           description: "New connections fail from then on. See 'Certificate expired' in docs/TROUBLESHOOTING.md."
 
+      # For a daily backup. Change both times to fit your schedule.
+      - alert: AittaBackupTooOld
+        expr: time() - (max(aitta_backup_last_success_timestamp_seconds) > 0) > 26 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last successful backup is {{ $value | humanizeDuration }} old"
+          description: "Look at the output of the CronJob or of aitta-backup.service. docs/BACKUP.md explains its errors."
+
+      - alert: AittaNoBackup
+        expr: max(aitta_backup_last_success_timestamp_seconds) == 0
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has never been backed up"
+          description: "Schedule aitta backup create, as docs/BACKUP.md describes. If the data needs no backup, remove this rule."
+
       - alert: AittaRequestsAreRejected
         expr: sum by (instance) (rate(aitta_errors_total{reason="OVERLOADED"}[5m])) > 1
         for: 5m

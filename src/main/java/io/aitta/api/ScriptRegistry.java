@@ -22,7 +22,9 @@ import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ListScriptsResponse;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.StoredScript;
 import io.aitta.security.Quota;
 import java.util.List;
 import java.util.Locale;
@@ -34,6 +36,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -88,6 +91,38 @@ public final class ScriptRegistry {
             .setCallerMayWrite(true)
             .build();
 
+    private static final String LOADED = "scripts/loaded/";
+    private static final String EVALUATED = "scripts/evaluated/";
+
+    /** The size of a page of {@link #list}, before its last script. */
+    private static final int PAGE_BYTES = 1 << 20;
+
+    /** A position in the queue of a hash, and the name of the hash. */
+    private static final Pattern CURSOR = Pattern.compile("(\\d{1,15}):(.{0," + MAX_HASH_NAME_BYTES + "})");
+
+    /** Returns the first hash that has scripts after a cursor, the position after some of them, and their sources. */
+    private static final Script LIST = Scripts.of(
+            ByteString.copyFromUtf8(
+                    """
+            local position, from, capacity, overhead = tonumber(ARGV[1]), ARGV[2], tonumber(ARGV[3]), ARGV[4]
+            local hashes = redis.call('keys', 'scripts/*')
+            table.sort(hashes)
+            for _, hash in ipairs(hashes) do
+              local function get(field) return redis.call('hget', hash, field) end
+              local at, tail = math.max(hash == from and position or 0, tonumber(get('head') or 0)), tonumber(get('tail'))
+              if hash >= from and at < tail then
+                local sources, bytes = {}, 0
+                while at < tail and bytes < capacity do
+                  at = at + 1
+                  sources[#sources + 1] = get(get(at))
+                  bytes = bytes + #sources[#sources] + overhead
+                end
+                return {hash, at, sources}
+              end
+            end
+            return {}
+            """));
+
     private record Key(Owner owner, String sha) {}
 
     private record Cached(Script script, long checkedNanos) {}
@@ -121,6 +156,49 @@ public final class ScriptRegistry {
         return cache.size();
     }
 
+    /**
+     * Returns a page of the scripts of all owners, for a backup. Throws, or fails with, {@link ApiException}.
+     *
+     * @param cursor that of the previous page; empty for the first
+     */
+    public CompletableFuture<ListScriptsResponse> list(String cursor) {
+        var after = CURSOR.matcher(cursor.isEmpty() ? "0:" : cursor);
+        if (!after.matches()) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_CURSOR, "cursor", "the cursor is not that of an earlier response");
+        }
+        var command =
+                command("evalsha_ro", LIST.getSha(), 0, after.group(1), after.group(2), PAGE_BYTES, OVERHEAD_BYTES);
+        return execute(command.setScript(LIST)).thenApply(ScriptRegistry::page);
+    }
+
+    private static ListScriptsResponse page(RedisReply reply) {
+        var page = ListScriptsResponse.newBuilder();
+        if (reply.getElementsCount() == 0) {
+            return page.setDone(true).build();
+        }
+        String hash = reply.getElements(0).getText().toStringUtf8();
+        boolean isLoaded = hash.startsWith(LOADED);
+        for (RedisReply source : reply.getElements(2).getElementsList()) {
+            page.addScriptsBuilder()
+                    .setOwner(hash.substring((isLoaded ? LOADED : EVALUATED).length()))
+                    .setLoaded(isLoaded)
+                    .setSource(source.getText());
+        }
+        return page.setCursor(reply.getElements(1).getInteger() + ":" + hash).build();
+    }
+
+    /** Stores a script that {@link #list} has returned, and returns its SHA-1. Throws as {@link Owner#load} does. */
+    public CompletableFuture<String> restore(StoredScript stored) {
+        if (stored.getOwnerBytes().size() > MAX_HASH_NAME_BYTES - EVALUATED.length()) {
+            throw new RedisException("ERR the owner's name is too long");
+        }
+        var owner = of(stored.getOwner());
+        var script = Scripts.of(stored.getSource());
+        return owner.store(stored.getLoaded() ? owner.loaded : owner.evaluated, script, stored.getSource())
+                .thenApply(done -> script.getSha());
+    }
+
     /** The scripts of the tokens with one name. Other tokens can neither see, evict nor flush them. */
     public final class Owner {
         /** Two hashes, so that scripts that are generated for EVAL do not evict those that were loaded. */
@@ -137,8 +215,8 @@ public final class ScriptRegistry {
         });
 
         private Owner(String name) {
-            loaded = "scripts/loaded/" + name;
-            evaluated = "scripts/evaluated/" + name;
+            loaded = LOADED + name;
+            evaluated = EVALUATED + name;
         }
 
         /**
@@ -271,22 +349,27 @@ public final class ScriptRegistry {
     // ---- requests to _meta, which are all idempotent
 
     private CompletableFuture<Void> write(RedisCommand.Builder command) {
+        return execute(command).thenAccept(reply -> {});
+    }
+
+    private CompletableFuture<RedisReply> execute(RedisCommand.Builder command) {
         byte[] operation = Operations.encode(Operation.newBuilder().setRedis(request(command)), null);
         long deadline = System.nanoTime() + TIMEOUT_NANOS;
         return retry(
                         () -> partitions.write(PartitionId.META, operation, Acknowledgement.QUORUM, deadline),
                         WriteReply.Done.class,
                         deadline)
-                .thenAccept(ScriptRegistry::requireSuccess);
+                .thenApply(ScriptRegistry::requireSuccess);
     }
 
-    private static void requireSuccess(WriteReply.Done done) {
+    private static RedisReply requireSuccess(WriteReply.Done done) {
         var outcome = done.decode();
         if (outcome.hasRejected()) {
             throw ApiException.rejectedByReplica(outcome.getRejected());
         } else if (outcome.getRedis().getKind() == RedisReply.Kind.ERROR) {
             throw new RedisException(outcome.getRedis().getText().toStringUtf8());
         }
+        return outcome.getRedis();
     }
 
     private static <T> CompletableFuture<T> retry(

@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Adapts the generated blocking stub of {@code aitta.v1.Admin} to this client, so that its calls have routing, retries,
+ * Adapts the generated blocking stubs of {@code Admin} and {@code Backup} to this client, so that their calls have routing, retries,
  * a deadline and {@link AittaException}s. Thread-safe.
  *
  * <p>{@code halfClose} sends the request and waits for the response on the calling thread. An {@link AittaException}
@@ -39,7 +39,7 @@ final class AdminChannel extends Channel {
     @Override
     public <Q, R> ClientCall<Q, R> newCall(MethodDescriptor<Q, R> method, CallOptions options) {
         if (method.getType() != MethodDescriptor.MethodType.UNARY) {
-            throw new UnsupportedOperationException("use AittaClient.watchTopology to follow the topology");
+            throw new UnsupportedOperationException("for streams, use AittaClient.watchTopology or readPartition");
         }
         return new ClientCall<>() {
             private Listener<R> listener;

@@ -3,6 +3,7 @@ package io.aitta.client;
 import io.aitta.client.transport.Credentials;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
+import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.Topology;
 import java.nio.file.Path;
@@ -143,6 +144,11 @@ public final class AittaClient implements AutoCloseable {
      */
     public PartitionStream readPartition(String table, int partition, Optional<BackupPosition> after) {
         return new PartitionStream(transport, router, table, partition, after);
+    }
+
+    /** The unary methods of the service {@code aitta.v1.Backup}, which behave as those of {@link #admin}. */
+    public BackupGrpc.BackupBlockingStub backup() {
+        return BackupGrpc.newBlockingStub(new AdminChannel(calls, deadline));
     }
 
     /** Cancels all calls and watches; calls in flight fail. Idempotent, does not wait. */

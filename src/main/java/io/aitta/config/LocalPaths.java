@@ -9,6 +9,10 @@ public final class LocalPaths {
 
     private LocalPaths() {}
 
+    public static boolean isUrl(String name) {
+        return URL.matcher(name).lookingAt();
+    }
+
     /**
      * @throws ConfigException if the name is a URL. {@link Path#of} would take {@code s3://bucket} for a local
      *     directory {@code s3:}

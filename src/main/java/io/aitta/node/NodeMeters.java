@@ -230,6 +230,14 @@ final class NodeMeters {
                         .filter(partition -> partition.message().hasParent())
                         .count());
         gauge(
+                "aitta.backup.last.success.timestamp.seconds",
+                "Unix time at which the last successful backup of the whole cluster began; 0 if there was none",
+                view,
+                source -> source.current()
+                        .lastBackup()
+                        .map(last -> last.getStartedMillis() / 1e3)
+                        .orElse(0.0));
+        gauge(
                 "aitta.orchestrator.here",
                 "1 if the orchestrator runs on this node, else 0",
                 messages,

@@ -16,6 +16,7 @@ import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import io.aitta.proto.v1.User;
 import io.aitta.storage.rocksdb.OfflineStore;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
@@ -45,10 +46,12 @@ public final class StoredTables implements AutoCloseable {
     private final RocksStore store;
     private final Topology.Builder topology = Topology.newBuilder();
     private final List<String> incomplete = new ArrayList<>();
+    private final List<User> users;
     private long newestMillis;
 
     private StoredTables(RocksStore store, io.aitta.topology.Topology known) {
         this.store = store;
+        this.users = known.users();
         topology.setClusterId(known.clusterId());
         known.tables().stream().filter(table -> !table.name().startsWith("_")).forEach(this::add);
     }
@@ -91,6 +94,11 @@ public final class StoredTables implements AutoCloseable {
     /** The user tables of which the store has all slots, with their partitions. */
     public Topology topology() {
         return topology.build();
+    }
+
+    /** The users as the node last knew them, with the hashes of their tokens. */
+    public List<User> users() {
+        return users;
     }
 
     /** The other user tables. */

@@ -1,10 +1,12 @@
 package io.aitta.security;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
 import com.google.protobuf.UnknownFieldSet;
 import io.aitta.common.HostPort;
 import io.aitta.common.UserSyntax;
+import io.aitta.proto.v1.StoreScriptRequest;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
@@ -51,12 +53,15 @@ public final class AuditLog {
                 .orElse("-");
     }
 
-    /** Returns an administrative request as one line of text, without hashes. Such requests have no keys or values. */
+    /** Returns an administrative request as one line of text, without hashes or scripts. It has no keys or values. */
     public static String text(Message request) {
         var shown = request.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance());
         var hash = request.getDescriptorForType().findFieldByName("token_hash");
         if (hash != null) {
             shown.setField(hash, "(redacted)");
+        }
+        if (shown instanceof StoreScriptRequest.Builder store && store.hasScript()) {
+            store.getScriptBuilder().setSource(ByteString.copyFromUtf8("(redacted)"));
         }
         return TextFormat.printer().printToString(shown).replaceAll("\\s+", " ").strip();
     }

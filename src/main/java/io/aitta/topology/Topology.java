@@ -7,6 +7,7 @@ import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.record.v1.TopologyRecord;
+import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.User;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
@@ -207,6 +208,11 @@ public final class Topology {
         NodeInfo known = nodes.get(id);
         return isRemoved(incarnation)
                 || known != null && !known.incarnation().equals(incarnation) && !isRemoved(known.incarnation());
+    }
+
+    /** The last successful backup of the whole cluster; empty if there never was one. */
+    public Optional<RecordBackupRequest> lastBackup() {
+        return otherFields.hasLastBackup() ? Optional.of(otherFields.getLastBackup()) : Optional.empty();
     }
 
     /** All tables, the system's own among them. */

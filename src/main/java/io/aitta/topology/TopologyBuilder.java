@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.record.v1.TopologyRecord;
+import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.User;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -155,6 +156,11 @@ public final class TopologyBuilder {
 
     public TopologyBuilder setClusterVersion(int version) {
         otherFields.setClusterVersion(version);
+        return this;
+    }
+
+    public TopologyBuilder lastBackup(RecordBackupRequest backup) {
+        otherFields.setLastBackup(backup);
         return this;
     }
 

@@ -9,6 +9,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.Map;
 
 /** Runs command lines in this process and keeps what they print. */
@@ -44,13 +45,20 @@ public final class Shell {
         }
     }
 
-    private final String endpoints;
     private byte[] input = new byte[0];
     private boolean terminal;
+    private final Map<String, String> environment = new HashMap<>();
 
     /** @param endpoints the value of AITTA_ENDPOINTS */
     public Shell(String endpoints) {
-        this.endpoints = endpoints;
+        environment.put("AITTA_ENDPOINTS", endpoints);
+    }
+
+    /** Returns a shell with further environment variables. */
+    public Shell withEnvironment(Map<String, String> variables) {
+        var shell = withInput(input);
+        shell.environment.putAll(variables);
+        return shell;
     }
 
     public Shell withInput(String text) {
@@ -58,7 +66,8 @@ public final class Shell {
     }
 
     public Shell withInput(byte[] bytes) {
-        var shell = new Shell(endpoints);
+        var shell = new Shell(environment.get("AITTA_ENDPOINTS"));
+        shell.environment.putAll(environment);
         shell.input = bytes;
         return shell;
     }
@@ -99,7 +108,7 @@ public final class Shell {
                 new ByteArrayInputStream(input),
                 new PrintStream(out, false, StandardCharsets.UTF_8),
                 new PrintStream(err, true, StandardCharsets.UTF_8),
-                Map.of("AITTA_ENDPOINTS", endpoints),
+                environment,
                 terminal);
         int status;
         try (var cli = new Cli(io)) {

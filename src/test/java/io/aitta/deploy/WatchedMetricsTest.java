@@ -116,11 +116,13 @@ class WatchedMetricsTest {
     @Tag("slow")
     void promtoolFindsNothingWrong() throws Exception {
         Prerequisites.require(Programs.find("promtool").isPresent(), "promtool (Debian: prometheus)");
+        promtool("check", "config", "prometheus.yml");
+        promtool("test", "rules", "aitta-alerts.test.yml");
+    }
+
+    private static void promtool(String verb, String kind, String file) throws Exception {
         var process = new ProcessBuilder(
-                        "promtool",
-                        "check",
-                        "config",
-                        PROMETHEUS.resolve("prometheus.yml").toString())
+                        "promtool", verb, kind, PROMETHEUS.resolve(file).toString())
                 .redirectErrorStream(true)
                 .start();
         var output = new String(process.getInputStream().readAllBytes());

@@ -7,7 +7,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.cli.Shell;
 import io.aitta.cli.tools.backup.BackupCreator;
-import io.aitta.cli.tools.backup.BackupDirectory;
+import io.aitta.cli.tools.backup.BackupRepository;
 import io.aitta.cli.tools.backup.BackupSource;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -154,7 +154,7 @@ class BackupIT {
         var before = new HashMap<>(acknowledged);
         var victim = cluster.withMostPrimaries();
         var killed = new AtomicBoolean();
-        var directory = new BackupDirectory(backups.resolve("shop"));
+        var directory = BackupRepository.in(backups.resolve("shop"));
         long begun = System.nanoTime();
         var backup = new BackupCreator(
                 directory,

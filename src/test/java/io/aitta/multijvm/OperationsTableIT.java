@@ -18,6 +18,7 @@ import org.assertj.core.api.SoftAssertions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Runs each command in the operations table of docs/CLI.md, in order, against three nodes, and checks its output. */
 @Timeout(480)
@@ -83,7 +84,7 @@ class OperationsTableIT {
     private final Stage stage = new Stage();
 
     @Test
-    void everyLinePrintsWhatTheTableSays() throws IOException {
+    void everyLinePrintsWhatTheTableSays(@TempDir Path backups) throws IOException {
         List<Row> rows = rows();
         var cluster = stage.cluster(Cluster.Plan.of(3)).start();
         cluster.awaitWhole();
@@ -91,7 +92,7 @@ class OperationsTableIT {
                 cluster.nodes().stream().map(node -> node.endpoint().toString()).collect(Collectors.joining(",")));
         var softly = new SoftAssertions();
         for (Row row : rows) {
-            var result = shell.runLine("--timeout 30s " + row.command);
+            var result = shell.runLine("--timeout 30s " + row.command.replace("/backups", backups.toString()));
             softly.assertThat(result.out().replace('\t', ' '))
                     .as("aitta %s%n%s", row.command, result.err())
                     .matches(row.prints);

@@ -7,6 +7,7 @@ import io.aitta.common.Release;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.MoveCause;
+import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.TableOptions;
@@ -113,7 +114,13 @@ final class RandomCommands {
                         random.nextInt(3) == 0,
                         expected);
             }
-            case 14 -> AdminRequests.cancelMove(move());
+            case 14 ->
+                random.nextInt(4) > 0
+                        ? AdminRequests.cancelMove(move())
+                        : RecordBackupRequest.newBuilder()
+                                .setLocation("/backups")
+                                .setStartedMillis(random.nextInt(1_000))
+                                .build();
             case 17 -> AdminRequests.finalizeUpgrade(random.nextBoolean() ? 2 : random.nextInt(4));
             case 16 -> AdminRequests.splitTable(table(), OptionalInt.of(random.nextInt(9)));
             case 15 -> AdminRequests.preferPrimary(table(), random.nextInt(3), node());

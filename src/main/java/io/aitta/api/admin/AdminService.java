@@ -50,6 +50,7 @@ import io.aitta.proto.v1.MigrateResponse;
 import io.aitta.proto.v1.PauseBalancingRequest;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RebalanceResponse;
+import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
@@ -266,6 +267,11 @@ record AdminService(
 
     @Override
     public CompletionStage<ChangeResponse> finalizeUpgrade(FinalizeUpgradeRequest request) {
+        return commands.change(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> recordBackup(RecordBackupRequest request) {
         return commands.change(request, call);
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_BACKUP;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_CERTIFICATE;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_CLOCK;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_DISK;
@@ -35,6 +36,7 @@ import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.NodeVitals;
 import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.Role;
 import io.aitta.topology.PartitionInfo;
@@ -44,6 +46,7 @@ import io.aitta.topology.Upgrade;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.balancer.UnmovableReplicas;
 import io.aitta.topology.reconciler.SplitPolicy;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -70,6 +73,9 @@ final class CheckRules {
 
     /** Beyond this skew, a node rejects sessions whose start time came from another node's clock. */
     static final long CRITICAL_CLOCK_DIFFERENCE_MILLIS = 60_000;
+
+    /** A daily backup may be two hours late. The alert in deploy/prometheus has the same limit. */
+    static final Duration MAX_BACKUP_AGE = Duration.ofHours(26);
 
     private static final long MIB = 1 << 20;
     private static final double LOW_DISK = 0.05;
@@ -159,6 +165,7 @@ final class CheckRules {
         upgrade();
         cluster.topology().tables().forEach(this::splits);
         cluster.reports().nodes().forEach(this::expiry);
+        cluster.topology().lastBackup().ifPresent(this::backup);
     }
 
     /** Reports only the findings that the reachable nodes have about themselves. */
@@ -519,6 +526,18 @@ final class CheckRules {
                         .setPartition(id.partition());
             }
         });
+    }
+
+    /** This leaves the verdict alone, because the schedule is not known here. */
+    private void backup(RecordBackupRequest last) {
+        var age = Duration.ofMillis(cluster.nowMillis() - last.getStartedMillis());
+        if (age.compareTo(MAX_BACKUP_AGE) > 0) {
+            add(
+                    CHECK_VERDICT_HEALTHY,
+                    CHECK_KIND_BACKUP,
+                    "the last successful backup, in " + last.getLocation() + ", is " + age.toHours()
+                            + " hours old; check the job that runs 'aitta backup create'");
+        }
     }
 
     private static long with(Partition partition, Role role) {

@@ -149,7 +149,8 @@ public final class GrpcServer {
     }
 
     private static List<Rpc> bind(Services services, Function<Call, KvService> kv, RequestRecorder recorder) {
-        Function<Call, Backup> backup = call -> new BackupService(services.partitions(), services.routing(), call);
+        Function<Call, Backup> backup =
+                call -> new BackupService(services.partitions(), services.scripts(), services.routing(), call);
         var health = new HealthService(
                 services.ready(),
                 SERVICES.stream().map(ServiceDescriptor::getFullName).collect(Collectors.toSet()));

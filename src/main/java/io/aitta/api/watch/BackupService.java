@@ -1,26 +1,38 @@
 package io.aitta.api.watch;
 
+import com.google.common.base.Ascii;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Backup;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ListScriptsRequest;
+import io.aitta.proto.v1.ListScriptsResponse;
 import io.aitta.proto.v1.ReadPartitionRequest;
+import io.aitta.proto.v1.StoreScriptRequest;
+import io.aitta.proto.v1.StoreScriptResponse;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
  * Reads partitions for backups: everything as of one log index, or only the changes after an earlier one. The response
- * is a stream of records. The next one is read when the client has taken the last, so only one is in memory. Throws
+ * is a stream of records. The next one is read when the client has taken the last, so only one is in memory. Also lists and stores scripts. Throws
  * {@link ApiException}.
  */
-public record BackupService(PartitionAccess partitions, Routing routing, Call call) implements Backup {
+public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, Routing routing, Call call)
+        implements Backup {
+    /** An error of the Lua compiler quotes the source, and must fit into an HTTP header. */
+    private static final int MAX_ERROR_LENGTH = 200;
+
     /** The deadline applies to each record. The client decides how long the whole stream may take. */
     @Override
     public Source<BackupRecord, NotUsed> readPartition(ReadPartitionRequest request) {
@@ -42,6 +54,29 @@ public record BackupService(PartitionAccess partitions, Routing routing, Call ca
                 reading -> {
                     reading.close();
                     return CompletableFuture.completedFuture(Done.getInstance());
+                });
+    }
+
+    @Override
+    public CompletionStage<ListScriptsResponse> listScripts(ListScriptsRequest request) {
+        return scripts.list(request.getCursor());
+    }
+
+    @Override
+    public CompletionStage<StoreScriptResponse> storeScript(StoreScriptRequest request) {
+        if (!request.hasScript()) {
+            throw ApiException.inField(ErrorReason.MALFORMED_REQUEST, "script", "there is no script");
+        }
+        return CompletableFuture.completedFuture(request.getScript())
+                .thenCompose(scripts::restore)
+                .thenApply(sha -> StoreScriptResponse.newBuilder().setSha(sha).build())
+                .exceptionally(failure -> {
+                    throw failure.getCause() instanceof RedisException error
+                            ? ApiException.inField(
+                                    error.reason(),
+                                    "script",
+                                    Ascii.truncate(error.getMessage(), MAX_ERROR_LENGTH, "..."))
+                            : ApiException.of(failure);
                 });
     }
 }

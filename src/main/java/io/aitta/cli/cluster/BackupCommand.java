@@ -1,11 +1,13 @@
 package io.aitta.cli.cluster;
 
+import com.fasterxml.jackson.databind.node.IntNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
+import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.text.ByteSizes;
@@ -14,19 +16,23 @@ import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
 import io.aitta.cli.tools.backup.BackupCreator;
-import io.aitta.cli.tools.backup.BackupDirectory;
 import io.aitta.cli.tools.backup.BackupException;
+import io.aitta.cli.tools.backup.BackupRepository;
 import io.aitta.cli.tools.backup.BackupSource;
 import io.aitta.cli.tools.backup.BackupVerifier;
+import io.aitta.cli.tools.backup.ClusterData;
 import io.aitta.cli.tools.backup.Manifest;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
+import io.aitta.cli.tools.backup.Retention;
+import io.aitta.client.AittaException;
+import io.aitta.proto.v1.RecordBackupRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.OptionalInt;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -44,17 +50,22 @@ import picocli.CommandLine.Parameters;
             BackupSalvageCommand.class
         })
 final class BackupCommand extends CommandGroup {
+    static final String LOCATION = "A directory, or s3://BUCKET/PREFIX.";
+    static final String S3_HELP =
+            "For S3, set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. For another server"
+                    + " than Amazon's, set AWS_ENDPOINT_URL, and AWS_CA_BUNDLE if it has a private CA.";
+
     /** The base class for the commands that read backups. */
     abstract static class BackupFilesCommand extends CliCommand {
-        @Parameters(index = "0", paramLabel = "DIR", description = "The directory with the backups.")
-        Path directory;
+        @Parameters(index = "0", paramLabel = "LOCATION", description = LOCATION)
+        private String location;
 
-        abstract int run(BackupDirectory backups) throws IOException;
+        abstract int run(BackupRepository backups) throws IOException;
 
         @Override
         public final Integer call() {
-            try {
-                return run(new BackupDirectory(directory));
+            try (var backups = BackupRepository.open(location, io().environment())) {
+                return run(backups);
             } catch (BackupException | IOException e) {
                 throw failed(e);
             }
@@ -64,26 +75,39 @@ final class BackupCommand extends CommandGroup {
     @Command(
             name = "create",
             description = {
-                "Backs up all tables of the cluster, or one, while clients use them.",
-                "The backup has every write that was acknowledged before the command began. Each partition "
-                        + "is a snapshot, one taken after the other. The first backup in DIR is full. Later ones are "
+                "Backs up the cluster, or one table, while clients use it.",
+                "The backup has all tables with their settings, the users and the scripts, which takes an administrator's token. "
+                        + "It has every write that was acknowledged before the command began. Each partition "
+                        + "is a snapshot, one taken after the other. The first backup in LOCATION is full. Later ones are "
                         + "incremental, except for partitions whose older changes the cluster no longer keeps. If a "
                         + "node fails, its partitions are read again from another node.",
-                "A backup is valid only when all of it is on disk. Use --resume to continue one that was "
-                        + "interrupted or found the disk full. Without --resume, the next backup deletes the "
-                        + "unfinished one and starts again."
+                "A backup counts only when all of it has been written and read back, with the earlier files that it "
+                        + "needs. A backup of the whole cluster is then recorded there, for the metric of its age. Use "
+                        + "--resume to continue one that was interrupted. Otherwise the next backup starts again, and "
+                        + "deletes the unfinished one.",
+                S3_HELP
             },
             footerHeading =
-                    "JSON: {\"directory\",\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"started_millis\",\"millis\"}",
+                    "JSON: {\"location\",\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"started_millis\",\"deleted\":[..],\"millis\"}",
             footer = {
                 "  aitta backup create /backups/shop",
+                "  aitta backup create s3://backups/shop --keep 7",
                 "  aitta backup create /backups/users --table users",
                 "  aitta backup create /backups/shop --full",
                 "  aitta backup create /backups/shop --resume"
             })
     static final class CreateCommand extends AdminCliCommand {
-        @Parameters(paramLabel = "DIR", description = "The directory for the backups of this cluster.")
-        private Path directory;
+        private static final int MAX_KEEP = 10_000;
+
+        @Parameters(paramLabel = "LOCATION", description = LOCATION + " Each cluster needs its own.")
+        private String location;
+
+        @Option(
+                names = "--keep",
+                paramLabel = "N",
+                description = "Then delete all but the newest N backups and those that they need, and make every Nth "
+                        + "backup a full one (default: delete none).")
+        private Integer keep;
 
         @Option(names = "--full", description = "Make a full backup, even if there are earlier ones.")
         private boolean full;
@@ -91,52 +115,102 @@ final class BackupCommand extends CommandGroup {
         @Option(names = "--resume", description = "Continue the backup that was interrupted, if there is one.")
         private boolean resume;
 
+        @Option(names = "--tables-only", description = "Leave out users and scripts. A read-only token is then enough.")
+        private boolean tablesOnly;
+
+        @Option(
+                names = "--no-verify-base",
+                description = "Do not read the earlier backups that this one needs. Run 'backup verify' now and then.")
+        private boolean trustsBases;
+
         @Mixin
         private ProgressMixin progress;
 
         @Override
         int execute() {
-            var backups = new BackupDirectory(directory);
+            if (keep != null) {
+                Numbers.checkWithin("--keep", keep, 1, MAX_KEEP);
+            }
+            try (var backups = BackupRepository.open(location, io().environment())) {
+                var made = create(backups);
+                return report(backups, made, recordAndPrune(backups, made));
+            } catch (BackupException | IOException e) {
+                throw failed(e);
+            }
+        }
+
+        private Manifest create(BackupRepository backups) {
+            var scope = new Manifest.Scope(tableOption(), tablesOnly);
             var create = new BackupCreator(
                     backups,
                     BackupSource.of(client(), settings().timeout()),
-                    new BackupCreator.Options(tableOption(), full, resume),
+                    new BackupCreator.Options(
+                            scope, full, resume, keep == null ? Integer.MAX_VALUE : keep, !trustsBases),
                     now -> progress.update(now.events(), now.bytes(), now.partitionsDone(), now.partitions()),
                     this::warn);
             progress.start();
             try (var interrupts = InterruptHandler.onCtrlC(create::stop)) {
                 var made = create.run();
                 progress.finish(made.events(), made.bytes());
-                return report(backups, made, progress.elapsed());
+                return made;
             } catch (IOException e) {
                 throw CommandException.rejected(failed(e).getMessage()
-                        + (Files.isDirectory(backups.root())
+                        + (Files.isDirectory(Path.of(location))
                                 ? "; --resume continues from here, otherwise the next backup starts again"
                                 : ""));
-            } catch (BackupException e) {
-                throw failed(e);
             }
         }
 
-        private int report(BackupDirectory backups, Manifest made, Duration took) {
+        /** Returns the numbers of the backups that were deleted. */
+        private List<Integer> recordAndPrune(BackupRepository backups, Manifest made) {
+            String complete = "backup " + made.number() + " is complete, but ";
+            try {
+                if (!made.scope().tablesOnly()) {
+                    admin().recordBackup(RecordBackupRequest.newBuilder()
+                            .setLocation(backups.location())
+                            .setNumber(made.number())
+                            .setStartedMillis(made.startedMillis())
+                            .build());
+                }
+                return Retention.apply(backups, made, keep == null ? OptionalInt.empty() : OptionalInt.of(keep));
+            } catch (AittaException e) {
+                throw CommandException.rejected(
+                        complete + "the cluster did not record it: " + CommandException.describe(e));
+            } catch (BackupException | IOException e) {
+                throw CommandException.rejected(
+                        complete + "old files were not deleted: " + failed(e).getMessage());
+            }
+        }
+
+        private int report(BackupRepository backups, Manifest made, List<Integer> deleted) {
             String what = made.holdsAllData() ? "keys" : "keys and changes";
+            var took = progress.elapsed();
             return printResult(
                     "backup " + made.number() + " of "
                             + Text.count(made.tables().size(), "table") + ": " + made.events()
                             + " "
                             + what + ", " + ByteSizes.approximate(made.bytes()) + ", all written before "
-                            + Instant.ofEpochMilli(made.startedMillis()) + ", in " + Durations.format(took),
+                            + Instant.ofEpochMilli(made.startedMillis()) + ", in " + Durations.format(took)
+                            + (deleted.isEmpty() ? "" : "; deleted " + Text.count(deleted.size(), "old backup")),
                     () -> summary(made)
-                            .put("directory", backups.root().toString())
-                            .put("millis", took.toMillis()));
+                            .put("location", backups.location())
+                            .put("millis", took.toMillis())
+                            .set(
+                                    "deleted",
+                                    Json.object()
+                                            .arrayNode()
+                                            .addAll(deleted.stream()
+                                                    .map(IntNode::valueOf)
+                                                    .toList())));
         }
     }
 
     @Command(
             name = "verify",
             description = {
-                "Reads all backups of a directory and reports what is corrupt or missing.",
-                "The exit code is 3 if there is corruption. This needs no cluster."
+                "Reads all backups in a location and reports what is corrupt or missing.",
+                "The exit code is 3 if there is corruption. This needs no cluster.",
+                S3_HELP
             },
             footerHeading =
                     "JSON: {\"backups\",\"files\",\"bytes\",\"problems\":[..],\"interrupted\"}; interrupted is true if there is an unfinished backup",
@@ -146,17 +220,17 @@ final class BackupCommand extends CommandGroup {
         private ProgressMixin progress;
 
         @Override
-        int run(BackupDirectory backups) throws IOException {
+        int run(BackupRepository backups) throws IOException {
             int[] files = new int[1];
             progress.start();
             var report = new BackupVerifier(backups, bytes -> progress.update(++files[0], bytes, 0, 0)).run();
             progress.finish(report.files(), report.bytes());
             if (report.backups() == 0 && report.problems().isEmpty()) {
-                throw CommandException.badInput("no complete backup found in " + Text.quote(directory.toString()));
+                throw CommandException.badInput("no complete backup found in " + Text.quote(backups.location()));
             }
-            var interrupted = backups.interrupted();
-            interrupted.ifPresent(partial ->
-                    warn(Text.quote(partial.toString()) + " is an unfinished backup and cannot be restored"));
+            if (report.interrupted()) {
+                warn("there is also an unfinished backup, which cannot be restored");
+            }
             report.problems().forEach(this::warn);
             printResult(
                     Text.count(report.backups(), "backup") + ", " + Text.count(report.files(), "file") + ", "
@@ -164,22 +238,24 @@ final class BackupCommand extends CommandGroup {
                             + (report.problems().isEmpty()
                                     ? "no corruption found"
                                     : Text.count(report.problems().size(), "problem")),
-                    () -> Json.of(report).put("interrupted", interrupted.isPresent()));
+                    () -> Json.of(report));
             return report.problems().isEmpty() ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
         }
     }
 
     @Command(
             name = "list",
-            description = {"Lists the backups of a directory.", "This needs no cluster."},
+            description = {"Lists the backups in a location.", "This needs no cluster.", S3_HELP},
             footerHeading =
                     "JSON: {\"backups\":[{\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"started_millis\"}]}",
             footer = "  aitta backup list /backups/shop")
     static final class ListCommand extends BackupFilesCommand {
         @Override
-        int run(BackupDirectory backups) throws IOException {
-            var manifests = backups.manifests();
-            return print(
+        int run(BackupRepository backups) throws IOException {
+            var catalog = backups.catalog();
+            var manifests = catalog.manifests();
+            catalog.unreadable().values().forEach(corrupt -> warn(corrupt.getMessage()));
+            print(
                     () -> new TextTable<Manifest>()
                             .column("NUMBER", Manifest::number)
                             .column("STARTED", manifest -> Instant.ofEpochMilli(manifest.startedMillis()))
@@ -189,15 +265,16 @@ final class BackupCommand extends CommandGroup {
                             .column("SIZE", manifest -> ByteSizes.approximate(manifest.bytes()))
                             .of(manifests),
                     () -> Json.object().set("backups", Json.array(manifests, BackupCommand::summary)));
+            return catalog.unreadable().isEmpty() ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
         }
     }
 
     @Command(
             name = "describe",
-            description = {"Shows the content of a backup, table by table.", "This needs no cluster."},
+            description = {"Shows the content of a backup, table by table.", "This needs no cluster.", S3_HELP},
             footerHeading =
                     """
-            JSON: {"number","cluster",..as in 'backup list'..,"tables":[{"name","epoch","partitions",\
+            JSON: {"number","cluster","users","scripts",..as in 'backup list'..,"tables":[{"name","epoch","partitions",\
             "sharded","replicas","events","bytes","files":[{"partition","slots","splits",\
             "base","after_index","index",\
             "timestamp_millis","events","bytes","crc32c"}]}]}; base 0: the file holds everything
@@ -212,20 +289,24 @@ final class BackupCommand extends CommandGroup {
         private Integer number;
 
         @Override
-        int run(BackupDirectory backups) throws IOException {
-            var numbers = backups.numbers();
-            if (numbers.isEmpty() || number != null && !numbers.contains(number)) {
-                throw CommandException.notFound(
-                        "there is no " + (number == null ? "complete backup" : "backup " + number) + " in "
-                                + Text.quote(directory.toString()));
-            }
-            return describe(backups.manifest(number != null ? number : numbers.get(numbers.size() - 1)));
+        int run(BackupRepository backups) throws IOException {
+            var catalog = backups.catalog();
+            var manifest = catalog.manifest(number != null ? number : catalog.newest())
+                    .orElseThrow(() -> CommandException.notFound(
+                            "there is no " + (number == null ? "complete backup" : "backup " + number) + " in "
+                                    + Text.quote(backups.location())));
+            return describe(manifest, ClusterData.of(backups, manifest));
         }
 
-        private int describe(Manifest manifest) {
+        private int describe(Manifest manifest, ClusterData data) {
             return print(
                     () -> "backup " + manifest.number() + " of cluster " + manifest.clusterId()
-                            + ": everything written before " + Instant.ofEpochMilli(manifest.startedMillis()) + "\n"
+                            + ": everything written before " + Instant.ofEpochMilli(manifest.startedMillis())
+                            + (manifest.scope().tablesOnly()
+                                    ? "; tables only"
+                                    : "; " + Text.count(data.users().size(), "user") + ", "
+                                            + Text.count(data.scripts().size(), "script"))
+                            + "\n"
                             + new TextTable<TableBackup>()
                                     .column("TABLE", TableBackup::name)
                                     .column("PARTITIONS", TableBackup::partitions)
@@ -236,6 +317,8 @@ final class BackupCommand extends CommandGroup {
                                     .of(manifest.tables()),
                     () -> summary(manifest)
                             .put("cluster", manifest.clusterId())
+                            .put("users", data.users().size())
+                            .put("scripts", data.scripts().size())
                             .set("tables", Json.array(manifest.tables(), DescribeCommand::json)));
         }
 

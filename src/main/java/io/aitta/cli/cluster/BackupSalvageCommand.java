@@ -5,9 +5,10 @@ import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.backup.BackupCreator;
-import io.aitta.cli.tools.backup.BackupDirectory;
 import io.aitta.cli.tools.backup.BackupException;
+import io.aitta.cli.tools.backup.BackupRepository;
 import io.aitta.cli.tools.backup.BackupSource;
+import io.aitta.cli.tools.backup.ClusterData;
 import io.aitta.cli.tools.inspect.InspectionException;
 import io.aitta.cli.tools.inspect.StoppedNode;
 import io.aitta.config.ResourceUnavailableException;
@@ -20,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -31,7 +33,7 @@ import picocli.CommandLine.Parameters;
             "Makes a backup from the store of a stopped node whose journal is corrupt or lost.",
             "Use it if no other node has the data, and restore the backup into a node with an empty data directory. "
                     + "After a clean stop, the store has all writes. After a crash, it lacks those since its last "
-                    + "checkpoint (aitta.store.checkpoint-interval), although they were acknowledged.",
+                    + "checkpoint (aitta.store.checkpoint-interval), although they were acknowledged. It has the users, but no scripts.",
             "Tables of which the store lacks a partition are named and left out; the exit status is then 1. Run it as "
                     + "the node's user, because it opens the store as the node does."
         },
@@ -42,14 +44,18 @@ final class BackupSalvageCommand extends CliCommand {
     @Parameters(index = "0", paramLabel = "DATA_DIR", description = "The data directory of the node.")
     private Path dataDir;
 
-    @Parameters(index = "1", paramLabel = "DIR", description = "A directory without backups.")
-    private Path directory;
+    @Parameters(
+            index = "1",
+            paramLabel = "LOCATION",
+            description = BackupCommand.LOCATION + " It must have no backups.")
+    private String location;
 
     @Override
     public Integer call() {
-        try (var locked = StoppedNode.open(dataDir);
+        try (var backups = BackupRepository.open(location, io().environment());
+                var locked = StoppedNode.open(dataDir);
                 var tables = StoredTables.open(dataDir)) {
-            return salvage(tables, new BackupDirectory(directory));
+            return salvage(tables, backups);
         } catch (InspectionException e) {
             throw e.isInUse() ? CommandException.rejected(e.getMessage()) : CommandException.badInput(e.getMessage());
         } catch (BackupException | ResourceUnavailableException | IOException e) {
@@ -57,10 +63,11 @@ final class BackupSalvageCommand extends CliCommand {
         }
     }
 
-    private int salvage(StoredTables tables, BackupDirectory backups) throws IOException {
-        if (!backups.numbers().isEmpty() || backups.interrupted().isPresent()) {
+    private int salvage(StoredTables tables, BackupRepository backups) throws IOException {
+        var catalog = backups.catalog();
+        if (catalog.newest() > 0 || !catalog.unfinished().isEmpty()) {
             // It would pass for the newest backup there, though it may have older data.
-            throw CommandException.badInput(Text.quote(directory.toString()) + " has backups; name another directory");
+            throw CommandException.badInput(Text.quote(backups.location()) + " has backups; name another location");
         }
         var made = new BackupCreator(backups, new Source(tables), BackupCreator.Options.DEFAULT, now -> {}, this::warn)
                 .run();
@@ -78,6 +85,11 @@ final class BackupSalvageCommand extends CliCommand {
         @Override
         public Topology topology() {
             return tables.topology();
+        }
+
+        @Override
+        public ClusterData clusterData() {
+            return new ClusterData(tables.users(), List.of());
         }
 
         @Override

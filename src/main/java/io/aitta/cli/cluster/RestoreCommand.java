@@ -8,8 +8,9 @@ import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
-import io.aitta.cli.tools.backup.BackupDirectory;
 import io.aitta.cli.tools.backup.BackupException;
+import io.aitta.cli.tools.backup.BackupRepository;
+import io.aitta.cli.tools.backup.Manifest;
 import io.aitta.cli.tools.backup.Restore;
 import io.aitta.cli.tools.backup.RestoreTarget;
 import java.io.IOException;
@@ -25,32 +26,34 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Restores tables from a backup. */
+/** Restores a cluster, or tables, from a backup. */
 @Command(
         name = "restore",
         description = {
-            "Restores all tables of a backup, or one, into the cluster.",
+            "Restores the tables, scripts and users of a backup, or one table, into the cluster.",
             "This can be another cluster, with other numbers of partitions. Missing tables are created "
                     + "with their old options. A table that has data is rejected, unless --overwrite allows the "
-                    + "loss of this data. Keys expire as before, later only by the time that their write takes, and "
-                    + "expired ones are left out.",
+                    + "loss of this data. Keys expire at the same time as before, and expired ones are left out.",
+            "Users are restored only into another cluster, and never replace a user of the same name.",
             "All files are verified first. If one is corrupt, nothing is written. Before --overwrite deletes anything, "
-                    + "a dry run computes all keys and checks that the cluster accepts their sizes."
+                    + "a dry run computes all keys and checks that the cluster accepts their sizes.",
+            BackupCommand.S3_HELP
         },
         footerHeading =
                 """
-        JSON: {"number","rows","bytes","expired","millis","tables":[{"table","as","partitions",\
+        JSON: {"number","rows","bytes","expired","scripts","users","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,
         footer = {
             "  aitta restore /backups/shop",
+            "  aitta restore s3://backups/shop",
             "  aitta restore /backups/shop --table users --as users-of-monday --until 3",
             "  aitta restore /backups/shop --table users --as users2 --until 2026-11-20T10:15:00Z",
             "  aitta restore /backups/shop --table users --overwrite"
         })
 final class RestoreCommand extends AdminCliCommand {
-    @Parameters(paramLabel = "DIR", description = "The directory with the backups.")
-    private Path directory;
+    @Parameters(paramLabel = "LOCATION", description = BackupCommand.LOCATION)
+    private String location;
 
     @Option(names = "--as", paramLabel = "NAME", description = "The new name of the table; needs --table.")
     private String as;
@@ -71,6 +74,15 @@ final class RestoreCommand extends AdminCliCommand {
     @Option(names = "--overwrite", description = "Delete the data of existing tables.")
     private boolean overwrite;
 
+    @Option(names = "--tables-only", description = "Leave out users and scripts.")
+    private boolean tablesOnly;
+
+    @Option(
+            names = "--temp-dir",
+            paramLabel = "DIR",
+            description = "Where partitions with changes or collections are assembled, one at a time (default: /tmp).")
+    private Path temporary = Restore.Options.DEFAULT.temporary();
+
     @Mixin
     private ProgressMixin progress;
 
@@ -84,14 +96,23 @@ final class RestoreCommand extends AdminCliCommand {
         }
         boolean isNumber = until != null && until.matches("\\d{1,6}");
         var options = new Restore.Options(
-                tableOption(),
+                new Manifest.Scope(tableOption(), tablesOnly),
                 Optional.ofNullable(as),
                 isNumber ? OptionalInt.of(Integer.parseInt(until)) : OptionalInt.empty(),
                 until == null || isNumber ? OptionalLong.empty() : OptionalLong.of(millis(until)),
                 partitions == null ? OptionalInt.empty() : OptionalInt.of(partitions),
-                overwrite);
+                overwrite,
+                temporary);
+        try (var backups = BackupRepository.open(location, io().environment())) {
+            return restore(backups, options);
+        } catch (BackupException | IOException e) {
+            throw BackupCommand.failed(e);
+        }
+    }
+
+    private int restore(BackupRepository backups, Restore.Options options) throws IOException {
         var restore = new Restore(
-                new BackupDirectory(directory),
+                backups,
                 new RestoreTarget.ClientTarget(client(), settings().timeout()),
                 options,
                 now -> progress.update(now.rows(), now.bytes(), now.partitionsDone(), now.partitions()));
@@ -100,8 +121,6 @@ final class RestoreCommand extends AdminCliCommand {
             var result = restore.run();
             progress.finish(result.rows(), result.bytes());
             return report(result, progress.elapsed());
-        } catch (BackupException | IOException e) {
-            throw BackupCommand.failed(e);
         }
     }
 
@@ -116,15 +135,13 @@ final class RestoreCommand extends AdminCliCommand {
     }
 
     private int report(Restore.Result result, Duration took) {
-        for (var table : result.tables()) {
-            if (table.replicas() < table.replicasBefore()) {
-                warn("table " + Text.quote(table.as()) + " has " + table.replicas() + " replicas here, it had "
-                        + table.replicasBefore() + "; 'aitta table set-replicas' changes that");
-            }
-        }
+        result.warnings().forEach(this::warn);
         return printResult(
                 "restored " + result.rows() + " keys, " + ByteSizes.approximate(result.bytes()) + ", of "
-                        + Text.count(result.tables().size(), "table") + " from backup " + result.number()
+                        + Text.count(result.tables().size(), "table")
+                        + (result.scripts() > 0 ? ", " + Text.count(result.scripts(), "script") : "")
+                        + (result.users() > 0 ? ", " + Text.count(result.users(), "user") : "") + " from backup "
+                        + result.number()
                         + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "") + ", in "
                         + Durations.format(took),
                 () -> Json.of(result).put("millis", took.toMillis()));

@@ -137,9 +137,10 @@ public final class DumpCommands {
     }
 
     /**
-     * RESTOREPART key ttl type offset NX|REPLACE (count item ...) ..., which is idempotent. The part with offset 0 creates
+     * RESTOREPART key ttl type offset NX|REPLACE [ABSTTL] (count item ...) ..., which is idempotent. The part with offset 0 creates
      * the key. The reply is 0 if NX has kept the key, or if a later part does not find it. But a later part of a hash
-     * creates it again, because the fields of the earlier parts may all have expired.
+     * creates it again, because the fields of the earlier parts may all have expired. With ABSTTL, ttl is a Unix
+     * time in milliseconds; if it has passed, the key is deleted and the reply is 0.
      */
     private static Action restorePart(Invocation call) {
         var key = call.bytes(1);
@@ -147,13 +148,23 @@ public final class DumpCommands {
         var type = collectionType(call, 3);
         long offset = nonNegative(call, 4, "offset");
         boolean ifAbsent = call.choice(5, "NX", "REPLACE") == 0;
-        var elements = countedElements(call, 6);
+        boolean isAbsolute = call.word(6).equals("ABSTTL");
+        var elements = countedElements(call, isAbsolute ? 7 : 6);
         return keys -> {
             boolean exists = keys.get(key).isPresent();
             if (exists ? offset == 0 && ifAbsent : offset > 0 && type != ValueType.VALUE_TYPE_HASH) {
                 return Replies.flag(false);
             }
-            var rows = offset == 0 || !exists ? Elements.replace(keys, key, type, millis) : call.open(keys, 1, type);
+            long expiresAt = isAbsolute ? millis : keys.expiresAt(millis);
+            if (expiresAt != 0 && expiresAt <= keys.nowMillis()) {
+                keys.delete(key);
+                return Replies.flag(false);
+            }
+            boolean isNew = offset == 0 || !exists;
+            var rows = isNew ? Elements.replace(keys, key, type, 0) : call.open(keys, 1, type);
+            if (isNew) {
+                rows.expireAt(expiresAt);
+            }
             if (type != VALUE_TYPE_LIST || rows.size() == offset) {
                 load(call, rows, type, elements);
             } else if (rows.size() - elements.size() < offset) {

@@ -34,6 +34,7 @@ public final class AdminRules {
         MoveRules.addTo(this);
         SplitRules.addTo(this);
         PrimaryRules.addTo(this);
+        BackupRules.addTo(this);
     }
 
     <R extends Message> void add(Class<R> type, Rule<R> rule) {

@@ -22,6 +22,7 @@ import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
+import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.Role;
 import io.aitta.raft.GroupStatus;
 import io.aitta.raft.LogIndex;
@@ -199,6 +200,25 @@ class CheckServiceTest {
         assertThat(finding.getKind()).isEqualTo(CheckKind.CHECK_KIND_EXPIRY);
         assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);
         assertThat(finding.getMessage()).startsWith("users/1 is 95 s behind in removing expired keys");
+    }
+
+    @Test
+    void anOldBackupIsMentionedWithoutChangingTheVerdict() {
+        recordBackupOfHoursAgo(25);
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList()).isEmpty();
+        recordBackupOfHoursAgo(27);
+        var finding = onlyFinding();
+        assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_HEALTHY);
+        assertThat(finding.getMessage()).startsWith("the last successful backup, in s3://b/x, is 27 hours old");
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    private void recordBackupOfHoursAgo(int hours) {
+        var backup = RecordBackupRequest.newBuilder()
+                .setLocation("s3://b/x")
+                .setStartedMillis(System.currentTimeMillis() - hours * 3_600_000L - 60_000);
+        view = TestViews.of(
+                view.current().toBuilder().lastBackup(backup.build()).preview());
     }
 
     private CheckFinding onlyFinding() {

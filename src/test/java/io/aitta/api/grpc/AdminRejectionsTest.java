@@ -30,6 +30,7 @@ import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.RebalanceRequest;
+import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveReplicaRequest;
@@ -161,6 +162,8 @@ class AdminRejectionsTest {
                         "overlap_millis",
                         "at most 30 days"),
                 no(RevokeUserRequest.newBuilder().setName(Tokens.create()), "BAD_USER", "name", "this is a token"),
+                no(RecordBackupRequest.newBuilder().setStartedMillis(1), "BAD_OPTION", "location", "1 to 1,024"),
+                no(RecordBackupRequest.newBuilder().setLocation("/b"), "BAD_OPTION", "started_millis", "after 1970"),
                 no(GetInfoRequest.newBuilder().setNode("n9"), "NODE_NOT_FOUND", "node", "there are: n1, n2"),
                 no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.SingleNodeFixture;
 import io.aitta.cli.Shell;
 import io.aitta.cli.tools.backup.BackupCreator;
-import io.aitta.cli.tools.backup.BackupDirectory;
+import io.aitta.cli.tools.backup.BackupRepository;
 import io.aitta.cli.tools.backup.BackupSource;
+import io.aitta.cli.tools.backup.ClusterData;
+import io.aitta.cli.tools.backup.Manifest;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -51,8 +53,8 @@ class BackupCommandTest extends SingleNodeFixture {
     void backUp() throws Exception {
         createTable("users", 1);
         var source = new WithThreeReplicas(BackupSource.of(aitta.client(), Duration.ofSeconds(30)));
-        var options = new BackupCreator.Options(Optional.of("users"), false, false);
-        new BackupCreator(new BackupDirectory(dir), source, options, now -> {}, trouble -> {}).run();
+        var options = BackupCreator.Options.of(Manifest.Scope.of("users"));
+        new BackupCreator(BackupRepository.in(dir), source, options, now -> {}, trouble -> {}).run();
         dropTable("users");
     }
 
@@ -67,7 +69,6 @@ class BackupCommandTest extends SingleNodeFixture {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "backup create s3://bucket/x -t nosuch",
                 "backup list gs://bucket/x",
                 "backup verify file:///backups",
                 "restore https://example.com/x",
@@ -81,6 +82,31 @@ class BackupCommandTest extends SingleNodeFixture {
         var result = shell.run(command.split(" "));
         assertThat(result.err()).contains("is a URL", "local");
         assertThat(result.status()).isEqualTo(2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "s3://",
+                "s3:/bucket/x",
+                "s3://key:secret@bucket/x",
+                "s3://bucket//x",
+                "s3://bucket/../x",
+                "s3://host:9000/x"
+            })
+    void aMalformedS3LocationIsRejectedWithoutBeingRepeated(String location) {
+        var result = shell.run("backup", "list", location);
+        assertThat(result.err()).contains("s3://BUCKET/PREFIX").doesNotContain("secret");
+        assertThat(result.status()).isEqualTo(2);
+    }
+
+    @Test
+    void theChunksOfALargeStringAndTheElementsOfACollectionAreNotCountedAsKeys(@TempDir Path empty) {
+        var table = aitta.client().table("default");
+        table.set("large", "x".repeat(200_000)).await();
+        table.execute("RPUSH", "list", "a", "b").await();
+        var result = new Shell(endpoints()).run("backup", "create", empty.toString(), "-t", "default");
+        assertThat(result.out()).as(result.err()).matches("backup 1 of 1 table: 2 keys, (\\d+ B|[12]\\S* KiB), .*\n");
     }
 
     /** The first call to a node gets a short time in any case, so the node is asked for something else before. */
@@ -107,6 +133,11 @@ class BackupCommandTest extends SingleNodeFixture {
             var topology = real.topology().toBuilder();
             topology.getTablesBuilderList().forEach(table -> table.setReplicas(3));
             return topology.build();
+        }
+
+        @Override
+        public ClusterData clusterData() {
+            return real.clusterData();
         }
 
         @Override

@@ -16,11 +16,20 @@ import java.util.stream.Stream;
  * Finds the files needed to restore a partition: a full backup, followed by incremental ones. For a
  * partition that was split off, the first ones may be its ancestors'.
  *
- * @param manifests those of all backups in a directory, by ascending number
+ * @param manifests those of all backups in a repository, by ascending number
  */
 record BackupChain(List<Manifest> manifests) {
     /** A file, and the backup that it belongs to. */
-    record Link(int number, TableBackup table, PartitionFile file) {}
+    record Link(String directory, TableBackup table, PartitionFile file) {
+        int number() {
+            return BackupRepository.numberOf(directory);
+        }
+
+        /** The file's name in the repository. */
+        String name() {
+            return Manifest.fileName(directory, table.name(), table.epoch(), file.partition());
+        }
+    }
 
     BackupChain {
         manifests = List.copyOf(manifests);
@@ -61,7 +70,7 @@ record BackupChain(List<Manifest> manifests) {
      * @throws BackupException if the backups do not have this state
      */
     List<Link> until(Manifest manifest, TableBackup table, PartitionFile file, long untilMillis) {
-        var links = of(new Link(manifest.number(), table, file));
+        var links = of(new Link(manifest.directory(), table, file));
         while (links.get(0).file().timestampMillis() > untilMillis) {
             // The full backup is too new, and so are the changes after it. An older one is needed.
             Link tooNew = links.get(0);
@@ -112,7 +121,7 @@ record BackupChain(List<Manifest> manifests) {
         return manifests.stream()
                 .filter(manifest -> numbers.test(manifest.number()))
                 .flatMap(manifest -> manifest.table(name, epoch).stream().flatMap(table -> table.files().stream()
-                        .map(file -> new Link(manifest.number(), table, file))));
+                        .map(file -> new Link(manifest.directory(), table, file))));
     }
 
     private static String name(Link link) {

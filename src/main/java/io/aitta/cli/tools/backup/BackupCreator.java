@@ -1,24 +1,27 @@
 package io.aitta.cli.tools.backup;
 
 import io.aitta.cli.tools.backup.BackupChain.Link;
-import io.aitta.cli.tools.backup.BackupDirectory.Begun;
+import io.aitta.cli.tools.backup.BackupRepository.Begun;
+import io.aitta.cli.tools.backup.BackupRepository.Catalog;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
+import io.aitta.cli.tools.backup.Manifest.Scope;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.nio.file.NoSuchFileException;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -27,12 +30,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Creates one backup, with a file for each partition. If the directory has an earlier backup of the partition and the
+ * Creates one backup, with a file for each partition. If the repository has an earlier backup of the partition and the
  * cluster still has all changes since then, the file holds only these changes. Otherwise it holds all data. Only
  * {@link #stop} may be called from other threads.
  *
  * <p>If reading a partition fails, for example because its node was lost, it starts again on another node and at a
  * later log index. The backup therefore has every write that was acknowledged before {@link #run} was called.
+ *
+ * <p>The manifest is written only after all files have been read back, and those on which they are based. So a complete
+ * backup could be restored when it was made.
  */
 public final class BackupCreator {
     /** The number of partitions that are read concurrently. */
@@ -41,46 +47,56 @@ public final class BackupCreator {
     /**
      * The options of a backup.
      *
-     * @param table the table to back up; empty for all tables
      * @param full whether to copy all data, even if earlier backups exist
      * @param resume whether to resume an interrupted backup, which then keeps its original start time. Otherwise an
      *     interrupted backup is deleted
+     * @param longestChain the backup is full if it would otherwise need more backups than this, itself included
+     * @param verifiesBases whether to read the earlier files that the backup needs, and replace corrupt ones
      */
-    public record Options(Optional<String> table, boolean full, boolean resume) {
-        public static final Options DEFAULT = new Options(Optional.empty(), false, false);
+    public record Options(Scope scope, boolean full, boolean resume, int longestChain, boolean verifiesBases) {
+        public static final Options DEFAULT = of(Scope.CLUSTER);
+
+        public static Options of(Scope scope) {
+            return new Options(scope, false, false, Integer.MAX_VALUE, true);
+        }
     }
 
-    private final BackupDirectory directory;
+    private final BackupRepository repository;
+    private final BackupStorage storage;
     private final BackupSource source;
     private final Options options;
     private final BackupProgress progress;
     private final PartitionBackup copies;
+
+    /** The names of the earlier files that are intact. Partitions that come from a split share some. */
+    private final Set<String> verified = ConcurrentHashMap.newKeySet();
 
     /**
      * @param listener receives the progress, from any thread but never concurrently
      * @param warnings receives a message for each non-fatal problem; called in the same way
      */
     public BackupCreator(
-            BackupDirectory directory,
+            BackupRepository repository,
             BackupSource source,
             Options options,
             Consumer<BackupProgress.State> listener,
             Consumer<String> warnings) {
-        this(directory, source, options, listener, warnings, PartitionBackup.Timeout.NORMAL);
+        this(repository, source, options, listener, warnings, PartitionBackup.Timeout.NORMAL);
     }
 
     BackupCreator(
-            BackupDirectory directory,
+            BackupRepository repository,
             BackupSource source,
             Options options,
             Consumer<BackupProgress.State> listener,
             Consumer<String> warnings,
             PartitionBackup.Timeout timeout) {
-        this.directory = directory;
+        this.repository = repository;
+        this.storage = repository.storage();
         this.source = source;
         this.options = options;
         this.progress = new BackupProgress(listener, warnings);
-        this.copies = new PartitionBackup(source, timeout, progress);
+        this.copies = new PartitionBackup(source, storage, timeout, progress);
     }
 
     /**
@@ -97,39 +113,91 @@ public final class BackupCreator {
      * @throws AittaException if the cluster cannot be read
      */
     public Manifest run() throws IOException {
-        try (var lock = directory.lock()) {
-            var interrupted = directory.interrupted();
-            if (options.resume() && interrupted.filter(directory::isBegun).isPresent()) {
-                var begun = directory.begun(interrupted.get());
-                return copy(interrupted.get(), begun, earlier(begun));
+        try (var lock = storage.lock().orElse(null)) {
+            var catalog = repository.catalog();
+            catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
+            var resumed = options.resume() ? repository.resumable(catalog) : Optional.<Begun>empty();
+            var begun = resumed.orElseGet(() -> plan(catalog));
+            if (!begun.scope().equals(options.scope())) {
+                throw new BackupException("the interrupted backup had another --table or --tables-only; give the same,"
+                        + " or leave out --resume to start a new backup");
             }
-            var begun = begin();
-            var earlier = earlier(begun);
-            if (interrupted.isPresent()) {
-                // The interrupted backup is deleted before the new one starts, because it may fill the disk.
-                progress.warn(
-                        "'" + interrupted.get() + "' is an unfinished backup; it is deleted, and a new one starts");
-                BackupDirectory.discard(interrupted.get());
+            var clusterData = begun.scope().tablesOnly() ? Optional.<ClusterData>empty() : Optional.of(clusterData());
+            if (resumed.isEmpty()) {
+                // Without a lock they may be in progress, and have to wait for the retention.
+                discard(lock == null ? List.of() : catalog.unfinished());
+                repository.begin(begun);
             }
-            return copy(directory.begin(begun), begun, earlier);
+            if (clusterData.isPresent()) {
+                clusterData.get().writeTo(storage, begun.directory());
+            }
+            var manifest = copyUnlessOvertaken(begun, new BackupChain(begun.full() ? List.of() : catalog.manifests()));
+            repository.complete(manifest);
+            return manifest;
         }
     }
 
-    private Begun begin() {
+    /** Unfinished backups are deleted before the new one starts, because they may fill the disk. */
+    private void discard(List<String> unfinished) throws IOException {
+        for (String directory : unfinished) {
+            progress.warn(
+                    "'" + storage.locate(directory) + "' is an unfinished backup; it is deleted, and a new one starts");
+            storage.deleteDirectory(directory);
+        }
+    }
+
+    private Begun plan(Catalog catalog) {
         // Take the timestamp before reading, so that the backup includes every write acknowledged before it.
         long started = source.now().toEpochMilli();
         var topology = source.topology();
+        var scope = options.scope();
         var tables = topology.getTablesList().stream()
-                .filter(BackupCreator::isOfUsers)
-                .filter(table -> options.table().isEmpty()
-                        || table.getName().equals(options.table().get()))
+                .filter(table -> isOfUsers(table) && scope.includes(table.getName()))
                 .map(table -> TableBackup.of(table, List.of()))
                 .toList();
-        if (tables.isEmpty() && options.table().isPresent()) {
+        if (tables.isEmpty() && scope.table().isPresent()) {
             throw new BackupException(
-                    "there is no table '" + options.table().get() + "' in this cluster; 'aitta table list' shows all");
+                    "there is no table '" + scope.table().get() + "' in this cluster; 'aitta table list' shows all");
         }
-        return new Begun(topology.getClusterId(), started, options.full(), tables);
+        checkCluster(catalog, topology.getClusterId());
+        boolean full = options.full() || backupsNeeded(catalog, tables) >= options.longestChain();
+        String directory = BackupRepository.newDirectory(catalog.newest() + 1);
+        return new Begun(directory, topology.getClusterId(), started, full, scope, tables);
+    }
+
+    /** The schedule of a new, empty cluster must neither hide nor delete the backups that it is to be restored from. */
+    private void checkCluster(Catalog catalog, String clusterId) {
+        for (Manifest manifest : catalog.manifests()) {
+            if (!manifest.clusterId().equals(clusterId)) {
+                throw new BackupException("'" + repository.location() + "' has backups of cluster "
+                        + manifest.clusterId() + ", and this is cluster " + clusterId
+                        + "; each cluster needs a directory or prefix of its own");
+            }
+        }
+    }
+
+    /** The number of earlier backups that an incremental backup of these tables would keep from being deleted. */
+    private static int backupsNeeded(Catalog catalog, List<TableBackup> tables) {
+        var bases = tables.stream()
+                .flatMap(table -> catalog.manifests().stream()
+                        .filter(manifest ->
+                                manifest.table(table.name(), table.epoch()).isPresent())
+                        .map(Manifest::number)
+                        .max(Integer::compare)
+                        .stream())
+                .toList();
+        return Retention.withBases(catalog, bases).size();
+    }
+
+    private ClusterData clusterData() {
+        try {
+            return source.clusterData();
+        } catch (AittaException e) {
+            throw new BackupException(
+                    "the cluster's users and scripts cannot be read: " + e.messageWithReason()
+                            + "; --tables-only makes a backup without them",
+                    e);
+        }
     }
 
     /** Returns whether this is a user table. System table names start with an underscore. */
@@ -137,12 +205,17 @@ public final class BackupCreator {
         return !table.getName().startsWith("_");
     }
 
-    private BackupChain earlier(Begun begun) throws IOException {
-        return new BackupChain(begun.full() ? List.of() : directory.manifests());
+    private Manifest copyUnlessOvertaken(Begun begun, BackupChain earlier) throws IOException {
+        try {
+            return copy(begun, earlier);
+        } catch (BackupException | NoSuchFileException failure) {
+            // A run that completes first deletes the files of this one, which is then the reason to report.
+            repository.checkNotOvertaken(begun.number());
+            throw failure;
+        }
     }
 
-    private Manifest copy(Path partial, Begun begun, BackupChain earlier) throws IOException {
-        int number = BackupDirectory.numberOf(partial);
+    private Manifest copy(Begun begun, BackupChain earlier) throws IOException {
         List<TableBackup> copied;
         var pool = Executors.newFixedThreadPool(PARALLEL, work -> {
             var thread = new Thread(work, "aitta-backup");
@@ -150,14 +223,21 @@ public final class BackupCreator {
             return thread;
         });
         try {
-            copied = new Run(partial, begun, earlier, pool).copyAll();
+            copied = new Run(begun, earlier, pool).copyAll();
         } finally {
             copies.stop();
             end(pool);
         }
         var manifest = new Manifest(
-                number, begun.clusterId(), begun.startedMillis(), source.now().toEpochMilli(), copied);
-        directory.complete(partial, manifest);
+                begun.number(),
+                begun.directory(),
+                begun.clusterId(),
+                begun.startedMillis(),
+                source.now().toEpochMilli(),
+                begun.scope(),
+                copied);
+        // Reading verifies the checksum.
+        ClusterData.of(repository, manifest);
         return manifest;
     }
 
@@ -182,14 +262,12 @@ public final class BackupCreator {
      * parent's file tells whether it still includes a child, and where the child's changes begin.
      */
     private final class Run {
-        private final Path partial;
         private final Begun begun;
         private final BackupChain earlier;
         private final ExecutorService pool;
         private final Map<String, SortedMap<Integer, PartitionFile>> files = new HashMap<>();
 
-        Run(Path partial, Begun begun, BackupChain earlier, ExecutorService pool) {
-            this.partial = partial;
+        Run(Begun begun, BackupChain earlier, ExecutorService pool) {
             this.begun = begun;
             this.earlier = earlier;
             this.pool = pool;
@@ -232,35 +310,53 @@ public final class BackupCreator {
 
         private Future<PartitionFile> start(Table table, Partition partition) {
             int id = partition.getPartition();
-            var base = earlier.newest(table.getName(), table.getCreatedEpoch(), id)
-                    .or(() -> Optional.ofNullable(files.get(table.getName()).get(partition.getParent()))
-                            .filter(parent -> parent.splits().containsKey(id))
-                            .map(parent -> new Link(BackupDirectory.numberOf(partial), backupOf(table), parent)));
-            return pool.submit(() -> file(partial, table, id, base));
+            var newest = earlier.newest(table.getName(), table.getCreatedEpoch(), id);
+            var parent = Optional.ofNullable(files.get(table.getName()).get(partition.getParent()))
+                    .filter(file -> file.splits().containsKey(id))
+                    .map(file -> new Link(begun.directory(), backupOf(table), file));
+            return pool.submit(() -> file(table, id, newest.isPresent() ? ifIntact(newest.get()) : parent));
         }
-    }
 
-    /** Returns the file that an interrupted backup has completed, or reads the partition now. */
-    private PartitionFile file(Path partial, Table table, int partition, Optional<Link> base) throws IOException {
-        Path file = partial.resolve(Manifest.fileName(table.getName(), table.getCreatedEpoch(), partition));
-        if (Files.exists(file)) {
-            try (var reader = new ChunkReader(file)) {
+        /** Empty if this file, or one that it needs, is missing or corrupt. */
+        private Optional<Link> ifIntact(Link base) throws IOException {
+            try {
+                for (Link link : earlier.of(base)) {
+                    copies.checkStopped();
+                    if (options.verifiesBases() && !verified.contains(link.name())) {
+                        ChunkReader.verify(storage, link);
+                        verified.add(link.name());
+                    }
+                }
+                return Optional.of(base);
+            } catch (BackupException.Corrupt corrupt) {
+                progress.warn(corrupt.getMessage() + "; the partition is backed up in full");
+                return Optional.empty();
+            }
+        }
+
+        /** Copies the partition, unless an interrupted run has done so. Reads the file back, which verifies it. */
+        private PartitionFile file(Table table, int partition, Optional<Link> base) throws IOException {
+            String name = Manifest.fileName(begun.directory(), table.getName(), table.getCreatedEpoch(), partition);
+            if (!storage.exists(name)) {
+                copies.copy(table, partition, base, name);
+            }
+            try (var reader = new ChunkReader(storage, name)) {
                 return progress.partition(reader.summary(afterIndex -> base.filter(
                                 link -> link.file().indexOf(partition).equals(OptionalLong.of(afterIndex)))
-                        .orElseThrow(() -> new BackupException("the earlier backup that this one needs is missing;"
-                                + " leave out --resume to start a new backup"))
+                        .orElseThrow(() ->
+                                new BackupException("the earlier backup that this one needs is missing or corrupt;"
+                                        + " leave out --resume to start a new backup"))
                         .number()));
             }
         }
-        return progress.partition(copies.copy(table, partition, base, file));
     }
 
     /** Waits until all writer threads have stopped, because the directory is unlocked next. */
     private static void end(ExecutorService pool) {
         pool.shutdownNow();
         try {
-            if (!pool.awaitTermination(30, TimeUnit.SECONDS)) {
-                throw new IllegalStateException("the backup did not stop within 30 s: it still reads a partition");
+            if (!pool.awaitTermination(90, TimeUnit.SECONDS)) {
+                throw new IllegalStateException("the backup did not stop within 90 s: it still reads a partition");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -11,12 +11,10 @@ import java.io.IOException;
 import java.time.InstantSource;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
 
 /** The keys of one table in a backup. The stored rows of a collection are decoded into elements. Not thread-safe. */
 final class BackupRows implements Pump.Source<BackupRows.Key> {
-    /** The origin of rows. They have no time to live yet, because that depends on when they are sent. */
+    /** The origin of rows. It has their expiry time, which is absolute, unlike a row's time to live. */
     record Key(ByteString name, OptionalLong expiresAtMillis) {
         static Key of(Event event) {
             return new Key(
@@ -44,18 +42,14 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
     }
 
     /**
-     * Returns a sink that gives each row the rest of its time to live, and leaves it out if there is none.
+     * Returns a sink that leaves out the keys that have expired.
      *
      * @param clock the cluster's time
      */
-    static Pump.Sink<Key> expiring(Function<Row, CompletionStage<Boolean>> writer, InstantSource clock) {
-        return (key, row) -> {
-            if (key.expiresAtMillis.isEmpty()) {
-                return writer.apply(row);
-            }
-            long left = key.expiresAtMillis.getAsLong() - clock.millis();
-            return left <= 0 ? CompletableFuture.completedStage(false) : writer.apply(row.expiringAfter(left));
-        };
+    static Pump.Sink<Key> unlessExpired(Pump.Sink<Key> sink, InstantSource clock) {
+        return (key, row) -> key.expiresAtMillis.orElse(Long.MAX_VALUE) <= clock.millis()
+                ? CompletableFuture.completedStage(false)
+                : sink.write(key, row);
     }
 
     @Override

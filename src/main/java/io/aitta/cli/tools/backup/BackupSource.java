@@ -6,10 +6,15 @@ import io.aitta.client.PartitionStream;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.ListScriptsRequest;
+import io.aitta.proto.v1.ListScriptsResponse;
+import io.aitta.proto.v1.ListUsersRequest;
+import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
@@ -19,6 +24,9 @@ public interface BackupSource {
 
     /** The cluster time, which change timestamps are based on. The local clock may differ. */
     Instant now();
+
+    /** Reads users and scripts, which needs an administrator's token. */
+    ClusterData clusterData();
 
     /**
      * Starts to read a partition.
@@ -42,7 +50,7 @@ public interface BackupSource {
     /**
      * Returns a source backed by a client, which the caller must close.
      *
-     * @param deadline the deadline of each call for the topology
+     * @param deadline the deadline of each call, except those that read partitions
      */
     static BackupSource of(AittaClient client, Duration deadline) {
         return new BackupSource() {
@@ -51,6 +59,24 @@ public interface BackupSource {
                 return client.admin()
                         .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
                         .getTopology(GetTopologyRequest.getDefaultInstance());
+            }
+
+            @Override
+            public ClusterData clusterData() {
+                var scripts = new ArrayList<StoredScript>();
+                var page = ListScriptsResponse.getDefaultInstance();
+                while (!page.getDone()) {
+                    page = client.backup()
+                            .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
+                            .listScripts(ListScriptsRequest.newBuilder()
+                                    .setCursor(page.getCursor())
+                                    .build());
+                    scripts.addAll(page.getScriptsList());
+                }
+                var users = client.admin()
+                        .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
+                        .listUsers(ListUsersRequest.newBuilder().setHashes(true).build());
+                return new ClusterData(users.getUsersList(), scripts);
             }
 
             @Override

@@ -13,42 +13,48 @@ public final class BackupVerifier {
      * The result of the check.
      *
      * @param problems one sentence for each problem; empty if nothing is corrupt or missing
+     * @param interrupted whether there is an unfinished backup
      */
-    public record Report(int backups, int files, long bytes, List<String> problems) {}
+    public record Report(int backups, int files, long bytes, List<String> problems, boolean interrupted) {}
 
-    private final BackupDirectory directory;
+    private final BackupRepository repository;
     private final Consumer<Long> listener;
     private final List<String> problems = new ArrayList<>();
     private int files;
     private long bytes;
 
     /** @param listener receives the number of verified bytes after each file */
-    public BackupVerifier(BackupDirectory directory, Consumer<Long> listener) {
-        this.directory = directory;
+    public BackupVerifier(BackupRepository repository, Consumer<Long> listener) {
+        this.repository = repository;
         this.listener = listener;
     }
 
     /**
      * Reads and checks all files. Corrupt and missing files are in the report.
      *
-     * @throws IOException if the disk cannot be read
+     * @throws IOException if the storage cannot be read
      */
     public Report run() throws IOException {
-        var manifests = new ArrayList<Manifest>();
-        for (int number : directory.numbers()) {
+        var catalog = repository.catalog();
+        var manifests = catalog.manifests();
+        catalog.unreadable().values().forEach(corrupt -> problems.add(corrupt.getMessage()));
+        var chain = new BackupChain(manifests);
+        for (Manifest manifest : manifests) {
             try {
-                manifests.add(directory.manifest(number));
+                ClusterData.of(repository, manifest);
             } catch (BackupException.Corrupt corrupt) {
                 problems.add(corrupt.getMessage());
             }
-        }
-        var chain = new BackupChain(manifests);
-        for (Manifest manifest : manifests) {
             for (TableBackup table : manifest.tables()) {
                 verify(chain, manifest, table);
             }
         }
-        return new Report(manifests.size(), files, bytes, List.copyOf(problems));
+        return new Report(
+                manifests.size(),
+                files,
+                bytes,
+                List.copyOf(problems),
+                !catalog.unfinished().isEmpty());
     }
 
     private void verify(BackupChain chain, Manifest manifest, TableBackup table) throws IOException {
@@ -57,9 +63,9 @@ public final class BackupVerifier {
             return;
         }
         for (var file : table.files()) {
-            var link = new Link(manifest.number(), table, file);
+            var link = new Link(manifest.directory(), table, file);
             try {
-                ChunkReader.verify(directory.file(link), link);
+                ChunkReader.verify(repository.storage(), link);
             } catch (BackupException.Corrupt corrupt) {
                 problems.add(corrupt.getMessage());
             }

@@ -7,6 +7,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.proto.v1.Event;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.rocksdb.Options;
@@ -17,10 +18,11 @@ import org.rocksdb.RocksDBException;
  * Computes the rows of a partition from a full backup and later incremental ones. For changes and collections it uses a
  * temporary database on the local disk, and so needs little memory. Not thread-safe.
  *
+ * @param temporary the directory in which the database is created
  * @param slots those of the partition. Files from before a split have the events of others too
  * @param untilMillis later changes are left out; in Unix milliseconds
  */
-record ChangeReplay(BackupDirectory directory, SlotRange slots, long untilMillis) {
+record ChangeReplay(BackupStorage storage, Path temporary, SlotRange slots, long untilMillis) {
     /** Receives SET for a string, and for a collection EXPIRY_CHANGED followed by FIELDS_CHANGED for its rows. */
     @FunctionalInterface
     interface Rows {
@@ -33,7 +35,7 @@ record ChangeReplay(BackupDirectory directory, SlotRange slots, long untilMillis
         if (isFull && !readStrings(links.get(0), rows)) {
             return;
         }
-        try (var scratch = ScratchDirectory.create();
+        try (var scratch = ScratchDirectory.create(temporary);
                 var options = new Options().setCreateIfMissing(true);
                 var database = new ReplayedRows(
                         RocksDB.open(options, scratch.database().toString()))) {
@@ -64,7 +66,7 @@ record ChangeReplay(BackupDirectory directory, SlotRange slots, long untilMillis
     }
 
     private void read(Link link, Rows events) throws IOException {
-        try (var reader = ChunkReader.open(directory.file(link), link)) {
+        try (var reader = ChunkReader.open(storage, link)) {
             for (var some = reader.next(); some != null; some = reader.next()) {
                 for (Event event : some) {
                     if (isInSlots(event) && BackupChain.isWithin(link, event.getTimestampMillis(), untilMillis)) {
@@ -89,15 +91,15 @@ record ChangeReplay(BackupDirectory directory, SlotRange slots, long untilMillis
                 case KIND_DELETE, KIND_EXPIRED -> rows.remove(event.getKey());
                 case KIND_EXPIRY_CHANGED -> {
                     if (!rows.expire(event)) {
-                        throw new Corrupt(
-                                "'" + directory.file(link) + "' changes the time to live of a key that does not exist");
+                        throw new Corrupt("'" + storage.locate(link.name())
+                                + "' changes the time to live of a key that does not exist");
                     }
                 }
                 case KIND_FIELDS_CHANGED -> rows.changeFields(event);
                 case KIND_RANGE_DELETED -> rows.removeRange(new KeySpan(event.getKey(), event.getTo()));
                 case KIND_PATCHED, KIND_UNSPECIFIED, UNRECOGNIZED ->
-                    throw new Corrupt(
-                            "'" + directory.file(link) + "' holds a change of a kind that this release does not know");
+                    throw new Corrupt("'" + storage.locate(link.name())
+                            + "' holds a change of a kind that this release does not know");
             }
         } catch (RocksDBException e) {
             throw ScratchDirectory.unusable(e.getMessage(), e);

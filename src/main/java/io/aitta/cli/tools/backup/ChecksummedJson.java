@@ -11,60 +11,74 @@ import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.aitta.cli.tools.backup.BackupException.Corrupt;
-import io.aitta.config.DurableFile;
+import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.User;
+import java.io.CharConversionException;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.util.zip.CRC32C;
 
-/**
- * A small JSON file with the version of its format and a checksum: {@code {"format":3,"crc32c":"..","content":{..}}}.
- * Writing is atomic: there is never a half-written file.
- */
+/** A JSON file with the version of its format and a checksum: {@code {"format":4,"crc32c":"..","content":{..}}}. */
 final class ChecksummedJson {
-    private static final int FORMAT = 3;
+    private static final int FORMAT = 4;
     private static final ObjectMapper MAPPER = new ObjectMapper()
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+            .registerModule(new Jdk8Module())
             .registerModule(new SimpleModule()
-                    .addSerializer(TableOptions.class, new OptionsWriter())
-                    .addDeserializer(TableOptions.class, new OptionsReader()));
+                    .addSerializer(Message.class, new MessageWriter())
+                    .addDeserializer(TableOptions.class, new MessageReader<>(TableOptions.getDefaultInstance()))
+                    .addDeserializer(User.class, new MessageReader<>(User.getDefaultInstance()))
+                    .addDeserializer(StoredScript.class, new MessageReader<>(StoredScript.getDefaultInstance())));
 
-    /** Protobuf prints the options, so that a backup has every one without naming it. */
-    private static final class OptionsWriter extends JsonSerializer<TableOptions> {
+    /** Protobuf prints a message, so that a backup has every field without naming it. */
+    private static final class MessageWriter extends JsonSerializer<Message> {
         @Override
-        public void serialize(TableOptions options, JsonGenerator out, SerializerProvider unused) throws IOException {
-            out.writeTree(MAPPER.readTree(JsonFormat.printer().print(options)));
+        public void serialize(Message message, JsonGenerator out, SerializerProvider unused) throws IOException {
+            out.writeTree(MAPPER.readTree(JsonFormat.printer().print(message)));
         }
     }
 
-    private static final class OptionsReader extends JsonDeserializer<TableOptions> {
+    private static final class MessageReader<M extends Message> extends JsonDeserializer<M> {
+        private final M empty;
+
+        MessageReader(M empty) {
+            this.empty = empty;
+        }
+
         @Override
-        public TableOptions deserialize(JsonParser in, DeserializationContext context) throws IOException {
-            var options = TableOptions.newBuilder();
-            JsonFormat.parser().merge(context.readTree(in).toString(), options);
-            return options.build();
+        @SuppressWarnings("unchecked")
+        public M deserialize(JsonParser in, DeserializationContext context) throws IOException {
+            var message = empty.newBuilderForType();
+            JsonFormat.parser().merge(context.readTree(in).toString(), message);
+            return (M) message.build();
         }
     }
 
     private ChecksummedJson() {}
 
-    static void write(Path file, Object content) throws IOException {
+    /** Returns false, and changes nothing, if the file exists. */
+    static boolean create(BackupStorage storage, String name, Object content) throws IOException {
         JsonNode tree = MAPPER.valueToTree(content);
         var whole = MAPPER.createObjectNode();
         whole.put("format", FORMAT);
         whole.put("crc32c", checksum(tree));
         whole.set("content", tree);
-        DurableFile.replace(file, MAPPER.writerWithDefaultPrettyPrinter().writeValueAsBytes(whole));
+        try (var upload = storage.create(name)) {
+            upload.write(MAPPER.writerWithDefaultPrettyPrinter().writeValueAsBytes(whole));
+            return upload.commit();
+        }
     }
 
     /** @throws Corrupt if the file is missing or corrupt */
-    static <T> T read(Path file, Class<T> type) throws IOException {
-        try {
-            JsonNode whole = MAPPER.readTree(Files.readAllBytes(file));
+    static <T> T read(BackupStorage storage, String name, Class<T> type) throws IOException {
+        String file = storage.locate(name);
+        try (var in = storage.read(name)) {
+            JsonNode whole = MAPPER.readTree(in);
             int format = whole.path("format").asInt();
             if (format != FORMAT) {
                 throw new Corrupt("'" + file + "' has format " + format + "; this release knows " + FORMAT);
@@ -78,6 +92,8 @@ final class ChecksummedJson {
             throw new Corrupt("'" + file + "' is missing", e);
         } catch (JsonProcessingException e) {
             throw new Corrupt("'" + file + "' is corrupt: " + e.getOriginalMessage(), e);
+        } catch (CharConversionException e) {
+            throw new Corrupt("'" + file + "' is corrupt: " + e.getMessage(), e);
         }
     }
 

@@ -10,16 +10,18 @@ import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Event;
 import java.io.BufferedInputStream;
+import java.io.ByteArrayInputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongToIntFunction;
 import java.util.zip.CRC32C;
+import java.util.zip.InflaterInputStream;
+import java.util.zip.ZipException;
 
 /**
  * Reads one partition's file, record by record. It verifies the checksum of each record before returning it, and at the
@@ -29,19 +31,23 @@ final class ChunkReader implements AutoCloseable {
     /** The maximum record size. A typical record holds about 256 KiB, or one log entry. */
     private static final int MAX_RECORD_BYTES = SizeLimits.ENTRY;
 
-    private final Path file;
+    /** Data that cannot be compressed grows a little. */
+    private static final int MAX_COMPRESSED_BYTES = MAX_RECORD_BYTES + MAX_RECORD_BYTES / 100;
+
+    private final String file;
     private final InputStream in;
     private final CRC32C whole = new CRC32C();
     private final BackupBegin begin;
     private BackupEnd end;
     private long events;
+    private long counted;
     private long at;
 
     /** @throws Corrupt if the file does not exist or has another format */
-    ChunkReader(Path file) throws IOException {
-        this.file = file;
+    ChunkReader(BackupStorage storage, String name) throws IOException {
+        this.file = storage.locate(name);
         try {
-            this.in = new BufferedInputStream(Files.newInputStream(file), 1 << 18);
+            this.in = new BufferedInputStream(storage.read(name), 1 << 18);
         } catch (NoSuchFileException e) {
             throw new Corrupt("'" + file + "' is missing", e);
         }
@@ -62,8 +68,8 @@ final class ChunkReader implements AutoCloseable {
     }
 
     /** @throws Corrupt if the file belongs to another partition or backup */
-    static ChunkReader open(Path file, Link link) throws IOException {
-        var reader = new ChunkReader(file);
+    static ChunkReader open(BackupStorage storage, Link link) throws IOException {
+        var reader = new ChunkReader(storage, link.name());
         PartitionFile expected = link.file();
         boolean ours = reader.begin.getTableEpoch() == link.table().epoch()
                 && reader.begin.getPartition() == expected.partition()
@@ -71,18 +77,18 @@ final class ChunkReader implements AutoCloseable {
                 && reader.begin.getAfterIndex() == expected.afterIndex();
         if (!ours) {
             reader.close();
-            throw new Corrupt("'" + file + "' belongs to another partition or backup");
+            throw new Corrupt("'" + reader.file + "' belongs to another partition or backup");
         }
         return reader;
     }
 
     /** @throws Corrupt if the file does not match the manifest */
-    static void verify(Path file, Link link) throws IOException {
-        try (var reader = open(file, link)) {
+    static void verify(BackupStorage storage, Link link) throws IOException {
+        try (var reader = open(storage, link)) {
             var found = reader.summary(afterIndex -> link.file().base());
             if (!found.equals(link.file())) {
                 throw new Corrupt(
-                        "'" + file + "' does not match the manifest: " + found + " instead of " + link.file());
+                        "'" + reader.file + "' does not match the manifest: " + found + " instead of " + link.file());
             }
         }
     }
@@ -95,6 +101,7 @@ final class ChunkReader implements AutoCloseable {
         BackupRecord record = record();
         if (record.hasEvents()) {
             events += record.getEvents().getEventsCount();
+            counted += keysOrChanges(begin, record);
             return record.getEvents().getEventsList();
         }
         if (!record.hasEnd()) {
@@ -110,6 +117,13 @@ final class ChunkReader implements AutoCloseable {
         return null;
     }
 
+    /** Counts the changes in a record, or in a full backup its keys. The rows of collections and large strings are none. */
+    static long keysOrChanges(BackupBegin begin, BackupRecord record) {
+        return record.getEvents().getEventsList().stream()
+                .filter(event -> !begin.getWhole() || event.getKind() != Event.Kind.KIND_FIELDS_CHANGED)
+                .count();
+    }
+
     /**
      * Reads to the end of the file, and returns its properties.
      *
@@ -120,7 +134,7 @@ final class ChunkReader implements AutoCloseable {
             // Reading verifies the checksums.
         }
         int base = begin.getWhole() ? 0 : baseOf.applyAsInt(begin.getAfterIndex());
-        return PartitionFile.of(begin, base, end, at, whole);
+        return PartitionFile.of(begin, base, end, counted, at, whole);
     }
 
     private BackupRecord record() throws IOException {
@@ -128,7 +142,7 @@ final class ChunkReader implements AutoCloseable {
         var header = ByteBuffer.wrap(read(ChunkWriter.HEADER_BYTES));
         int length = header.getInt();
         int checksum = header.getInt();
-        if (length < 0 || length > MAX_RECORD_BYTES) {
+        if (length < 0 || length > MAX_COMPRESSED_BYTES) {
             throw corrupt("the record at byte " + recordAt + " has a length of " + length);
         }
         byte[] payload = read(length);
@@ -137,9 +151,13 @@ final class ChunkReader implements AutoCloseable {
         if ((int) crc.getValue() != checksum) {
             throw corrupt("the record at byte " + recordAt + " has a wrong checksum");
         }
-        try {
-            return BackupRecord.parseFrom(payload);
-        } catch (InvalidProtocolBufferException e) {
+        try (var inflated = new InflaterInputStream(new ByteArrayInputStream(payload))) {
+            byte[] bytes = inflated.readNBytes(MAX_RECORD_BYTES);
+            if (inflated.read() >= 0) {
+                throw corrupt("the record at byte " + recordAt + " is too large");
+            }
+            return BackupRecord.parseFrom(bytes);
+        } catch (ZipException | EOFException | InvalidProtocolBufferException e) {
             throw corrupt("the record at byte " + recordAt + " cannot be decoded");
         }
     }

@@ -1,81 +1,66 @@
 package io.aitta.cli.tools.backup;
 
-import io.aitta.cli.tools.backup.Manifest.PartitionFile;
-import io.aitta.config.DurableFile;
-import io.aitta.proto.v1.BackupBegin;
-import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupRecord;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
+import java.util.zip.Deflater;
+import java.util.zip.DeflaterOutputStream;
 
 /**
- * Writes one partition's file: an 8-byte magic number, followed by records. Each record is prefixed with its length and
- * CRC32C (4 bytes each, big-endian). The file gets its final name once it is complete and fsynced. Not thread-safe.
+ * Writes one partition's file: an 8-byte magic number, followed by records. Each record is compressed with zlib, and
+ * prefixed with the length and CRC32C of the result (4 bytes each, big-endian). Not thread-safe.
  */
 final class ChunkWriter implements AutoCloseable {
-    static final byte[] MAGIC = "AITTABK1".getBytes(StandardCharsets.US_ASCII);
+    static final byte[] MAGIC = "AITTABK2".getBytes(StandardCharsets.US_ASCII);
     static final int HEADER_BYTES = 2 * Integer.BYTES;
 
-    private final Path file;
-    private final Path part;
-    private final FileChannel out;
-    private final CRC32C whole = new CRC32C();
-    private long bytes;
+    private static final int BUFFER_BYTES = 64 << 10;
 
-    ChunkWriter(Path file) throws IOException {
-        this.file = file;
-        this.part = file.resolveSibling(file.getFileName() + ".part");
-        Files.createDirectories(file.getParent());
-        this.out = FileChannel.open(
-                part, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
-        append(ByteBuffer.wrap(MAGIC));
+    private final BackupStorage.Upload out;
+    private final Deflater deflater = new Deflater(Deflater.BEST_SPEED);
+    private boolean isEmpty = true;
+
+    ChunkWriter(BackupStorage storage, String name) throws IOException {
+        this.out = storage.create(name);
     }
 
-    /** The size of the file so far, in bytes. */
-    long bytes() {
-        return bytes;
-    }
-
-    void write(BackupRecord record) throws IOException {
-        byte[] payload = record.toByteArray();
+    /** Returns the number of bytes that the record takes in the file. */
+    int write(BackupRecord record) throws IOException {
+        if (isEmpty) {
+            out.write(MAGIC);
+            isEmpty = false;
+        }
+        byte[] payload = compress(record.toByteArray());
         var crc = new CRC32C();
         crc.update(payload);
-        append(ByteBuffer.allocate(HEADER_BYTES + payload.length)
+        out.write(ByteBuffer.allocate(HEADER_BYTES)
                 .putInt(payload.length)
                 .putInt((int) crc.getValue())
-                .put(payload)
-                .flip());
+                .array());
+        out.write(payload);
+        return HEADER_BYTES + payload.length;
     }
 
-    private void append(ByteBuffer buffer) throws IOException {
-        whole.update(buffer.duplicate());
-        bytes += buffer.remaining();
-        while (buffer.hasRemaining()) {
-            out.write(buffer);
+    private byte[] compress(byte[] bytes) throws IOException {
+        var compressed = new ByteArrayOutputStream();
+        deflater.reset();
+        try (var stream = new DeflaterOutputStream(compressed, deflater, BUFFER_BYTES)) {
+            stream.write(bytes);
         }
+        return compressed.toByteArray();
     }
 
-    /**
-     * Completes the file after its last record.
-     *
-     * @param base the number of the base backup, if the file is incremental
-     */
-    PartitionFile finish(BackupBegin begin, int base, BackupEnd end) throws IOException {
-        out.force(true);
-        out.close();
-        DurableFile.rename(part, file);
-        return PartitionFile.of(begin, base, end, bytes, whole);
+    /** Completes the file after its last record. If another run has resumed this backup and was faster, its file stays. */
+    void finish() throws IOException {
+        out.commit();
     }
 
     @Override
     public void close() throws IOException {
+        deflater.end();
         out.close();
-        Files.deleteIfExists(part);
     }
 }

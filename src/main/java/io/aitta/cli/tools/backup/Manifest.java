@@ -13,6 +13,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.zip.CRC32C;
@@ -21,13 +22,42 @@ import java.util.zip.CRC32C;
  * Describes one backup. It is written last: a backup without it is incomplete.
  *
  * @param number the backup's number, starting at 1
+ * @param directory where its files are, in the repository
  * @param clusterId the cluster that was backed up
  * @param startedMillis when the backup started, in Unix milliseconds, by the cluster's clock. The backup has all writes
  *     that were acknowledged before that time
  * @param completedMillis when the backup was complete, by the same clock
  */
 public record Manifest(
-        int number, String clusterId, long startedMillis, long completedMillis, List<TableBackup> tables) {
+        int number,
+        String directory,
+        String clusterId,
+        long startedMillis,
+        long completedMillis,
+        Scope scope,
+        List<TableBackup> tables) {
+    /**
+     * What is backed up or restored.
+     *
+     * @param table empty for all tables
+     * @param tablesOnly whether users and scripts are left out; always with a single table
+     */
+    public record Scope(Optional<String> table, boolean tablesOnly) {
+        public static final Scope CLUSTER = new Scope(Optional.empty(), false);
+
+        public Scope {
+            tablesOnly |= table.isPresent();
+        }
+
+        public static Scope of(String table) {
+            return new Scope(Optional.of(table), true);
+        }
+
+        boolean includes(String name) {
+            return table.map(name::equals).orElse(true);
+        }
+    }
+
     public Manifest {
         tables = List.copyOf(tables);
     }
@@ -47,6 +77,15 @@ public record Manifest(
         return tables.stream().flatMap(table -> table.files().stream()).allMatch(PartitionFile::holdsAllData);
     }
 
+    /** The numbers of the earlier backups on which its files are based. */
+    Set<Integer> bases() {
+        return tables.stream()
+                .flatMap(table -> table.files().stream())
+                .filter(file -> !file.holdsAllData() && file.base() != number)
+                .map(PartitionFile::base)
+                .collect(Collectors.toSet());
+    }
+
     /** Returns the table that was created in this epoch; empty if the backup does not have it. */
     Optional<TableBackup> table(String name, long epoch) {
         return tables.stream()
@@ -58,11 +97,18 @@ public record Manifest(
      * A table in a backup.
      *
      * @param epoch the epoch in which the table was created
+     * @param learners their number for each partition, by zone
      * @param options all are set, so that they replace all those of an existing table
      * @param files one for each partition, by their ids. Each slot is in one of them
      */
     public record TableBackup(
-            String name, long epoch, boolean sharded, int replicas, TableOptions options, List<PartitionFile> files) {
+            String name,
+            long epoch,
+            boolean sharded,
+            int replicas,
+            Map<String, Integer> learners,
+            TableOptions options,
+            List<PartitionFile> files) {
         public TableBackup {
             files = List.copyOf(files);
         }
@@ -73,6 +119,7 @@ public record Manifest(
                     table.getCreatedEpoch(),
                     table.getSharded(),
                     table.getReplicas(),
+                    new TreeMap<>(table.getLearnersMap()),
                     withDefaults(table.getOptions()),
                     files);
         }
@@ -99,7 +146,7 @@ public record Manifest(
         /** Returns a copy without the table's value size limit. */
         TableBackup withoutMaxValueBytes() {
             var unlimited = options.toBuilder().setMaxValueBytes(0).build();
-            return new TableBackup(name, epoch, sharded, replicas, unlimited, files);
+            return new TableBackup(name, epoch, sharded, replicas, learners, unlimited, files);
         }
 
         public long bytes() {
@@ -123,7 +170,7 @@ public record Manifest(
      * @param term the term of that entry
      * @param timestampMillis the time of the newest write, on the primary's clock; 0 if there was none
      * @param events changes if there is a base, otherwise keys
-     * @param bytes the size of the file
+     * @param bytes the size of the file, which is compressed
      * @param crc32c in hexadecimal
      */
     public record PartitionFile(
@@ -144,7 +191,7 @@ public record Manifest(
          * @param base the number of the base backup, if the file is incremental
          * @param whole the checksum of the whole file
          */
-        static PartitionFile of(BackupBegin begin, int base, BackupEnd end, long bytes, CRC32C whole) {
+        static PartitionFile of(BackupBegin begin, int base, BackupEnd end, long events, long bytes, CRC32C whole) {
             return new PartitionFile(
                     begin.getPartition(),
                     new SlotRange(end.getFirstSlot(), end.getLastSlot()),
@@ -154,7 +201,7 @@ public record Manifest(
                     end.getPosition().getIndex(),
                     end.getPosition().getTerm(),
                     end.getTimestampMillis(),
-                    end.getEvents(),
+                    events,
                     bytes,
                     Long.toHexString(whole.getValue()));
         }
@@ -181,8 +228,8 @@ public record Manifest(
         }
     }
 
-    /** Returns the path of a partition's file, relative to the directory of the backup. */
-    static String fileName(String table, long epoch, int partition) {
-        return String.format(Locale.ROOT, "%s.%d/%05d.records", table, epoch, partition);
+    /** Returns the name of a partition's file in the repository. */
+    static String fileName(String directory, String table, long epoch, int partition) {
+        return String.format(Locale.ROOT, "%s/%s.%d/%05d.records", directory, table, epoch, partition);
     }
 }

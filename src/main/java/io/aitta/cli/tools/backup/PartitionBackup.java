@@ -1,7 +1,6 @@
 package io.aitta.cli.tools.backup;
 
 import io.aitta.cli.tools.backup.BackupChain.Link;
-import io.aitta.cli.tools.backup.Manifest.PartitionFile;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.common.Backoff;
@@ -11,7 +10,6 @@ import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -38,12 +36,14 @@ final class PartitionBackup {
     private static final int MAX_TRIES = 100;
 
     private final BackupSource source;
+    private final BackupStorage storage;
     private final Timeout timeout;
     private final BackupProgress progress;
     private final CountDownLatch stopped = new CountDownLatch(1);
 
-    PartitionBackup(BackupSource source, Timeout timeout, BackupProgress progress) {
+    PartitionBackup(BackupSource source, BackupStorage storage, Timeout timeout, BackupProgress progress) {
         this.source = source;
+        this.storage = storage;
         this.timeout = timeout;
         this.progress = progress;
     }
@@ -52,19 +52,24 @@ final class PartitionBackup {
         stopped.countDown();
     }
 
+    /** @throws BackupException after {@link #stop} */
+    void checkStopped() {
+        if (stopped.getCount() == 0) {
+            throw stopped();
+        }
+    }
+
     /** @param base only the changes since this file are copied, if the cluster still has them; empty for all data */
-    PartitionFile copy(Table table, int partition, Optional<Link> base, Path file) throws IOException {
+    void copy(Table table, int partition, Optional<Link> base, String file) throws IOException {
         var after = base.map(link -> link.file().position(table.getCreatedEpoch(), partition));
         var attempts = new Attempts();
         var backoff = new Backoff(timeout.firstPause().toMillis(), LONGEST_PAUSE_MILLIS);
         for (int tries = 1; ; tries++) {
             try {
-                return attempts.run(
-                        table, partition, after, base.map(Link::number).orElse(0), file);
+                attempts.run(table, partition, after, file);
+                return;
             } catch (AittaException failure) {
-                if (stopped.getCount() == 0) {
-                    throw stopped();
-                }
+                checkStopped();
                 boolean late = System.nanoTime() - attempts.lastRecordNanos
                         >= timeout.retry().toNanos();
                 if (!mayHelp(failure) || late || tries >= MAX_TRIES) {
@@ -111,24 +116,20 @@ final class PartitionBackup {
         private long lastRecordNanos = System.nanoTime();
         private int retries;
 
-        PartitionFile run(Table table, int partition, Optional<BackupPosition> after, int base, Path file)
-                throws IOException {
+        void run(Table table, int partition, Optional<BackupPosition> after, String file) throws IOException {
             try (var reading = source.read(table, partition, after);
-                    var writer = new ChunkWriter(file)) {
+                    var writer = new ChunkWriter(storage, file)) {
                 BackupBegin begin = null;
                 while (true) {
                     BackupRecord record = reading.next(timeout.silence());
                     lastRecordNanos = System.nanoTime();
                     retries = 0;
-                    if (stopped.getCount() == 0) {
-                        throw stopped();
-                    }
+                    checkStopped();
                     begin = checked(begin, record, table, partition, after);
-                    long before = writer.bytes();
-                    writer.write(record);
-                    progress.read(record.getEvents().getEventsCount(), writer.bytes() - before);
+                    progress.read(ChunkReader.keysOrChanges(begin, record), writer.write(record));
                     if (record.hasEnd()) {
-                        return writer.finish(begin, base, record.getEnd());
+                        writer.finish();
+                        return;
                     }
                 }
             }

@@ -1,6 +1,8 @@
 package io.aitta.cli.tools.backup;
 
 import io.aitta.cli.tools.backup.BackupChain.Link;
+import io.aitta.cli.tools.backup.BackupRepository.Catalog;
+import io.aitta.cli.tools.backup.Manifest.Scope;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
 import io.aitta.cli.tools.transfer.Checkpoint;
 import io.aitta.cli.tools.transfer.Pump;
@@ -8,7 +10,10 @@ import io.aitta.cli.tools.transfer.Totals;
 import io.aitta.cli.tools.transfer.WriteWindow;
 import io.aitta.client.AittaException;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.User;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -24,7 +29,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * Restores tables to their state in a backup, or at a time between two backups. It first verifies all files that it
+ * Restores tables to their state in a backup, or at a time between two backups, and then scripts and users. It first verifies all files that it
  * needs and checks the target tables, and writes only if nothing is wrong. If it is to delete data, it also makes a
  * dry run. Only {@link #stop} may be called from other
  * threads.
@@ -36,28 +41,30 @@ public final class Restore {
     /**
      * The options of a restore.
      *
-     * @param table the table in the backup; empty for all tables
-     * @param as the new name of the table; only together with {@code table}; empty to keep the name
+     * @param as the new name of the table; only for a single table; empty to keep the name
      * @param number the backup; empty for the newest, or the one that {@code untilMillis} needs
      * @param untilMillis leaves out later changes; in Unix milliseconds, by the clocks of the cluster that was backed
      *     up; empty if none
      * @param partitions the number of partitions of new sharded tables; empty to use the count from the backup
      * @param overwrite whether to delete the data of existing tables first
+     * @param temporary the directory for the temporary database
      */
     public record Options(
-            Optional<String> table,
+            Scope scope,
             Optional<String> as,
             OptionalInt number,
             OptionalLong untilMillis,
             OptionalInt partitions,
-            boolean overwrite) {
+            boolean overwrite,
+            Path temporary) {
         public static final Options DEFAULT = new Options(
-                Optional.empty(),
+                Scope.CLUSTER,
                 Optional.empty(),
                 OptionalInt.empty(),
                 OptionalLong.empty(),
                 OptionalInt.empty(),
-                false);
+                false,
+                Path.of(System.getProperty("java.io.tmpdir")));
     }
 
     /**
@@ -65,8 +72,17 @@ public final class Restore {
      *
      * @param number the backup that was restored
      * @param expired the number of keys that were left out because they had expired
+     * @param warnings a sentence for each thing that is not as it was
      */
-    public record Result(int number, List<Restored> tables, long rows, long bytes, long expired) {}
+    public record Result(
+            int number,
+            List<Restored> tables,
+            long rows,
+            long bytes,
+            long expired,
+            int scripts,
+            int users,
+            List<String> warnings) {}
 
     /** @param replicas the current number of replicas; below the previous number if the cluster has fewer nodes */
     public record Restored(String table, String as, int partitions, int replicas, int replicasBefore) {}
@@ -77,12 +93,14 @@ public final class Restore {
     /** @param exists whether the target table existed before the restore */
     private record Plan(TableBackup table, String as, boolean exists, Map<SlotRange, List<Link>> partitions) {}
 
-    private final BackupDirectory directory;
+    private final BackupRepository repository;
     private final RestoreTarget target;
     private final Options options;
     private final Consumer<State> listener;
     /** {@link Long#MAX_VALUE} to restore all changes. */
     private final long untilMillis;
+
+    private final List<String> warnings = new ArrayList<>();
 
     /** Whether all checks have passed. */
     private boolean isWriting;
@@ -95,8 +113,8 @@ public final class Restore {
     private volatile boolean stopped;
 
     /** @param listener receives the progress after each row */
-    public Restore(BackupDirectory directory, RestoreTarget target, Options options, Consumer<State> listener) {
-        this.directory = directory;
+    public Restore(BackupRepository repository, RestoreTarget target, Options options, Consumer<State> listener) {
+        this.repository = repository;
         this.target = target;
         this.options = options;
         this.listener = listener;
@@ -117,12 +135,10 @@ public final class Restore {
      * @throws AittaException if the cluster does not accept a request
      */
     public Result run() throws IOException {
-        var manifests = directory.manifests();
-        if (manifests.isEmpty()) {
-            throw new BackupException("there is no complete backup in '" + directory.root() + "'");
-        }
-        var chain = new BackupChain(manifests);
-        Manifest manifest = manifest(chain, manifests);
+        var catalog = repository.catalog();
+        var chain = new BackupChain(catalog.manifests());
+        Manifest manifest = manifest(catalog, chain);
+        var clusterData = options.scope().tablesOnly() ? ClusterData.NONE : ClusterData.of(repository, manifest);
         var plans = plans(chain, manifest);
         for (Plan plan : plans) {
             check(plan);
@@ -138,29 +154,73 @@ public final class Restore {
         for (Plan plan : plans) {
             write(plan, clock);
         }
-        return new Result(manifest.number(), restored, totals.written(), totals.bytes(), totals.leftOut());
+        for (var script : clusterData.scripts()) {
+            checkStopped();
+            target.storeScript(script);
+        }
+        // Last, so that applications are kept out until their data is there.
+        int users = restoreUsers(clusterData.users(), manifest.clusterId());
+        return new Result(
+                manifest.number(),
+                restored,
+                totals.written(),
+                totals.bytes(),
+                totals.leftOut(),
+                clusterData.scripts().size(),
+                users,
+                List.copyOf(warnings));
     }
 
-    private Manifest manifest(BackupChain chain, List<Manifest> manifests) throws IOException {
-        if (options.number().isPresent()) {
-            int number = options.number().getAsInt();
-            return manifests.stream()
-                    .filter(manifest -> manifest.number() == number)
-                    .findFirst()
-                    .orElseThrow(() ->
-                            new BackupException("there is no backup " + number + " in '" + directory.root() + "'"));
+    /** Returns the number of users that the cluster now has as they were. */
+    private int restoreUsers(List<User> users, String fromCluster) {
+        if (!users.isEmpty() && target.clusterId().equals(fromCluster)) {
+            warnings.add("users are not restored into their own cluster, where revoked tokens would work again");
+            return 0;
         }
-        return options.untilMillis().isPresent() ? chain.until(untilMillis) : manifests.get(manifests.size() - 1);
+        int restored = 0;
+        for (User user : users) {
+            checkStopped();
+            try {
+                target.createUser(user);
+                restored++;
+                if (user.getOldTokensCount() > 0) {
+                    warnings.add(
+                            "user '" + user.getName() + "' was rotating its token; only the newest one is restored");
+                }
+            } catch (AittaException.Rejected rejected) {
+                if (rejected.reason() == ErrorReason.AUTHENTICATION_OFF) {
+                    warnings.add("users are not restored: " + rejected.getMessage());
+                    break;
+                } else if (rejected.reason() != ErrorReason.USER_EXISTS) {
+                    throw rejected;
+                }
+                warnings.add("user '" + user.getName() + "' is not restored: " + rejected.getMessage());
+            }
+        }
+        return restored;
+    }
+
+    private Manifest manifest(Catalog catalog, BackupChain chain) {
+        if (options.untilMillis().isPresent() && !catalog.manifests().isEmpty()) {
+            return chain.until(untilMillis);
+        }
+        int number = options.number().orElse(catalog.newest());
+        return catalog.manifest(number)
+                .orElseThrow(() -> new BackupException(
+                        "there is no " + (catalog.newest() == 0 ? "complete backup" : "backup " + number) + " in '"
+                                + repository.location() + "'"));
     }
 
     private List<Plan> plans(BackupChain chain, Manifest manifest) throws IOException {
         var tables = manifest.tables().stream()
-                .filter(table -> options.table().isEmpty()
-                        || table.name().equals(options.table().get()))
+                .filter(table -> options.scope().includes(table.name()))
                 .toList();
         if (tables.isEmpty()) {
             throw new BackupException("backup " + manifest.number() + " holds "
-                    + options.table().map(name -> "no table '" + name + "'").orElse("no table"));
+                    + options.scope()
+                            .table()
+                            .map(name -> "no table '" + name + "'")
+                            .orElse("no table"));
         }
         var plans = new ArrayList<Plan>();
         for (TableBackup table : tables) {
@@ -185,7 +245,7 @@ public final class Restore {
         }
         for (Link link : new LinkedHashSet<>(
                 plan.partitions().values().stream().flatMap(List::stream).toList())) {
-            ChunkReader.verify(directory.file(link), link);
+            ChunkReader.verify(repository.storage(), link);
             checkStopped();
         }
     }
@@ -201,8 +261,8 @@ public final class Restore {
     private void dryRun(List<Plan> plans, InstantSource clock) throws IOException {
         var keyBytes = new AtomicInteger(1);
         var valueBytes = new AtomicInteger();
-        var measuring = BackupRows.expiring(
-                row -> {
+        var measuring = BackupRows.unlessExpired(
+                (key, row) -> {
                     keyBytes.accumulateAndGet(row.key().size(), Math::max);
                     valueBytes.accumulateAndGet(row.largestItemBytes(), Math::max);
                     return CompletableFuture.completedStage(true);
@@ -236,7 +296,22 @@ public final class Restore {
             replicas = existing.get().getReplicas();
             target.alter(plan.as(), table);
         }
+        if (replicas < table.replicas()) {
+            warnings.add("table '" + plan.as() + "' has " + replicas + " replicas here, it had " + table.replicas()
+                    + "; 'aitta table set-replicas' changes that");
+        }
+        table.learners().forEach((zone, count) -> restoreLearners(plan.as(), zone, count));
         return new Restored(table.name(), plan.as(), partitions, replicas, table.replicas());
+    }
+
+    /** This cluster may lack the zone, which is no reason to go without the data. */
+    private void restoreLearners(String table, String zone, int count) {
+        try {
+            target.setLearners(table, zone, count);
+        } catch (AittaException.Rejected rejected) {
+            warnings.add("table '" + table + "' does not get its learners in zone '" + zone + "': "
+                    + rejected.getMessage() + "; 'aitta table set-learners' adds them later");
+        }
     }
 
     private void write(Plan plan, InstantSource clock) throws IOException {
@@ -249,7 +324,8 @@ public final class Restore {
             if (options.overwrite() && plan.exists()) {
                 target.flush(plan.as());
             }
-            var sink = BackupRows.expiring(row -> target.write(plan.as(), row), clock);
+            var sink =
+                    BackupRows.unlessExpired((key, row) -> target.write(plan.as(), row, key.expiresAtMillis()), clock);
             totals = totals.plus(pump(plan, sink, now -> inform(totals.plus(now)), () -> done++));
         } finally {
             if (hasValueLimit(plan)) {
@@ -271,7 +347,8 @@ public final class Restore {
                 afterRow.andThen(now -> checkStopped()));
         pump.run(new BackupRows(events -> {
             for (var partition : plan.partitions().entrySet()) {
-                new ChangeReplay(directory, partition.getKey(), untilMillis).run(partition.getValue(), events);
+                new ChangeReplay(repository.storage(), options.temporary(), partition.getKey(), untilMillis)
+                        .run(partition.getValue(), events);
                 afterPartition.run();
             }
         }));

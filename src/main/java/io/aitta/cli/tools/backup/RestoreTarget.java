@@ -14,14 +14,21 @@ import io.aitta.client.SetOptions;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.CreateUserRequest;
+import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.SetTableLearnersRequest;
+import io.aitta.proto.v1.StoreScriptRequest;
+import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.User;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
@@ -53,8 +60,21 @@ public interface RestoreTarget {
     /** Removes all keys. */
     void flush(String table);
 
-    /** See {@link RowWriter#write(io.aitta.client.AittaTable, Row, boolean)}. */
-    CompletionStage<Boolean> write(String table, Row row);
+    /**
+     * Writes a row. The result is false if its key has expired meanwhile.
+     *
+     * @param expiresAtMillis in Unix milliseconds; empty if the key never expires
+     */
+    CompletionStage<Boolean> write(String table, Row row, OptionalLong expiresAtMillis);
+
+    void setLearners(String table, String zone, int count);
+
+    void storeScript(StoredScript script);
+
+    String clusterId();
+
+    /** Creates a user with its current token. Succeeds if exactly this user exists. */
+    void createUser(User user);
 
     /**
      * A target backed by a client, which the caller must close.
@@ -162,8 +182,45 @@ public interface RestoreTarget {
         }
 
         @Override
-        public CompletionStage<Boolean> write(String table, Row row) {
-            return RowWriter.write(client.table(table).withDeadline(deadline), row, false);
+        public CompletionStage<Boolean> write(String table, Row row, OptionalLong expiresAtMillis) {
+            var into = client.table(table).withDeadline(deadline);
+            return expiresAtMillis.isPresent()
+                    ? RowWriter.writeExpiringAt(into, row, expiresAtMillis.getAsLong())
+                    : RowWriter.write(into, row, false);
+        }
+
+        @Override
+        public void setLearners(String table, String zone, int count) {
+            admin().setTableLearners(SetTableLearnersRequest.newBuilder()
+                    .setTable(table)
+                    .setZone(zone)
+                    .setCount(count)
+                    .build());
+        }
+
+        @Override
+        public String clusterId() {
+            return admin(deadline)
+                    .getTopology(GetTopologyRequest.getDefaultInstance())
+                    .getClusterId();
+        }
+
+        @Override
+        public void createUser(User user) {
+            admin().createUser(CreateUserRequest.newBuilder()
+                    .setName(user.getName())
+                    .addAllGrants(user.getGrantsList())
+                    .setNoScripts(user.getNoScripts())
+                    .setTokenHash(user.getTokenHash())
+                    .build());
+        }
+
+        @Override
+        public void storeScript(StoredScript script) {
+            client.backup()
+                    .withDeadlineAfter(LONG.toNanos(), TimeUnit.NANOSECONDS)
+                    .storeScript(
+                            StoreScriptRequest.newBuilder().setScript(script).build());
         }
     }
 }

@@ -2,10 +2,12 @@ package io.aitta.cli.tools.backup;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
+import io.aitta.config.Directories;
 import io.aitta.config.FileLocks;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.config.RocksDbLibrary;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -14,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The place for a restore's temporary database, in {@code java.io.tmpdir}. It is locked while it is in use, so the next
+ * The place for a restore's temporary database. It is locked while it is in use, so the next
  * restore can remove what a killed one has left.
  */
 final class ScratchDirectory implements AutoCloseable {
@@ -40,10 +42,9 @@ final class ScratchDirectory implements AutoCloseable {
      *
      * @throws BackupException if the temporary directory cannot be used
      */
-    static ScratchDirectory create() {
-        Path parent = Path.of(System.getProperty("java.io.tmpdir"));
+    static ScratchDirectory create(Path parent) {
         try {
-            RocksDbLibrary.load();
+            RocksDbLibrary.load(parent);
             var scratch = new ScratchDirectory(Files.createTempDirectory(parent, PREFIX));
             scratch.removeAbandonedSiblings();
             return scratch;
@@ -55,7 +56,7 @@ final class ScratchDirectory implements AutoCloseable {
     static BackupException unusable(String why, Exception cause) {
         return new BackupException(
                 "this restore needs a temporary database, which failed: " + why
-                        + ". Choose another temporary directory with AITTA_JAVA_OPTS=-Djava.io.tmpdir=DIR",
+                        + ". Choose another temporary directory with --temp-dir",
                 cause);
     }
 
@@ -91,7 +92,9 @@ final class ScratchDirectory implements AutoCloseable {
     @Override
     public void close() throws IOException {
         try (lock) {
-            BackupDirectory.discard(directory);
+            Directories.delete(directory);
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
         }
     }
 }

@@ -109,6 +109,24 @@ public final class RowWriter implements Pump.Sink<Object> {
         return execute(table, restorePart(row, ifAbsent)).thenApply(reply -> reply.getInteger() == 1);
     }
 
+    /**
+     * Like {@link #write(AittaTable, Row, boolean)}, with an expiry time that does not depend on when the write arrives.
+     *
+     * @param row without a time to live
+     * @param millis in Unix milliseconds, by the cluster's clock
+     */
+    public static CompletionStage<Boolean> writeExpiringAt(AittaTable table, Row row, long millis) {
+        if (row.isString()) {
+            return execute(
+                            table,
+                            Element.of("SET", row.key(), row.value(), "PXAT", millis)
+                                    .items())
+                    .thenApply(ok -> true);
+        }
+        return execute(table, restorePart(row, millis, "REPLACE", "ABSTTL"))
+                .thenApply(reply -> reply.getInteger() == 1);
+    }
+
     static CompletionStage<RedisReply> execute(AittaTable table, List<ByteString> command) {
         long bytes = command.stream().mapToLong(ByteString::size).sum();
         boolean isTooLarge =
@@ -124,14 +142,16 @@ public final class RowWriter implements Pump.Sink<Object> {
 
     /** The command that writes a row of a collection. */
     static List<ByteString> restorePart(Row row, boolean ifAbsent) {
-        var command = new ArrayList<>(Element.of(
-                        "RESTOREPART",
-                        row.key(),
-                        row.remainingMillis().orElse(0),
-                        ValueTypes.name(row.type()),
-                        row.offset(),
-                        ifAbsent ? "NX" : "REPLACE")
-                .items());
+        return restorePart(row, row.remainingMillis().orElse(0), ifAbsent ? "NX" : "REPLACE");
+    }
+
+    private static List<ByteString> restorePart(Row row, long millis, String... options) {
+        var command =
+                new ArrayList<>(Element.of("RESTOREPART", row.key(), millis, ValueTypes.name(row.type()), row.offset())
+                        .items());
+        for (String option : options) {
+            command.add(ByteString.copyFromUtf8(option));
+        }
         for (Element element : row.elements()) {
             command.add(ByteString.copyFromUtf8(Integer.toString(element.items().size())));
             command.addAll(element.items());

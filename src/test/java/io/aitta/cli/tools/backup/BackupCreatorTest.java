@@ -8,6 +8,9 @@ import io.aitta.client.AittaException;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import java.io.IOException;
+import java.io.InputStream;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,7 +26,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests backups that fail, are interrupted and continued, or are rejected. */
 @Tag("slow")
 class BackupCreatorTest extends BackupFixture {
-    private static final BackupCreator.Options RESUME = new BackupCreator.Options(Optional.empty(), false, true);
+    private static final BackupCreator.Options RESUME =
+            new BackupCreator.Options(Manifest.Scope.CLUSTER, false, true, Integer.MAX_VALUE, true);
 
     @TempDir
     private Path root;
@@ -40,7 +44,7 @@ class BackupCreatorTest extends BackupFixture {
 
     private BackupCreator backup(BackupCreator.Options options) {
         return new BackupCreator(
-                new BackupDirectory(root),
+                BackupRepository.in(root),
                 source,
                 options,
                 state -> {},
@@ -62,17 +66,17 @@ class BackupCreatorTest extends BackupFixture {
     @Test
     void anInterruptedBackupIsKeptIfANewOneCannotBegin() throws IOException {
         backup(BackupCreator.Options.DEFAULT).run();
-        Path interrupted = Files.createDirectory(root.resolve("000002.partial"));
+        Path interrupted = Files.createDirectory(root.resolve(BackupRepository.newDirectory(2)));
         Path copied = Files.writeString(interrupted.resolve("copied"), "data");
-        Files.writeString(root.resolve("000001/manifest.json"), "corrupt");
-        assertThatThrownBy(backup(BackupCreator.Options.DEFAULT)::run).isInstanceOf(BackupException.Corrupt.class);
+        assertThatThrownBy(backup(BackupCreator.Options.of(Manifest.Scope.of("nope")))::run)
+                .hasMessageContaining("no table");
         assertThat(copied).exists();
     }
 
     private void restoresAsItIs() throws IOException {
         var before = content("t");
         dropTable("t");
-        new Restore(new BackupDirectory(root), target, Restore.Options.DEFAULT, state -> {}).run();
+        new Restore(BackupRepository.in(root), target, Restore.Options.DEFAULT, state -> {}).run();
         assertThat(content("t")).isEqualTo(before);
     }
 
@@ -88,7 +92,7 @@ class BackupCreatorTest extends BackupFixture {
         backup(BackupCreator.Options.DEFAULT).run();
         assertThat(source.readings).filteredOn("t/2"::equals).hasSize(4);
         source.fault = Source.NO_FAULT;
-        assertThat(new BackupVerifier(new BackupDirectory(root), bytes -> {})
+        assertThat(new BackupVerifier(BackupRepository.in(root), bytes -> {})
                         .run()
                         .problems())
                 .isEmpty();
@@ -109,7 +113,7 @@ class BackupCreatorTest extends BackupFixture {
 
     @Test
     void anInterruptedBackupIsIncompleteUntilItIsResumed() throws IOException {
-        var directory = new BackupDirectory(root);
+        var directory = BackupRepository.in(root);
         source.fault = (partition, number) -> {
             if (partition == 3 && number == 2) {
                 throw new Killed();
@@ -117,8 +121,8 @@ class BackupCreatorTest extends BackupFixture {
         };
         assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).isInstanceOf(Killed.class);
         source.fault = Source.NO_FAULT;
-        assertThat(directory.numbers()).isEmpty();
-        assertThat(directory.interrupted()).isPresent();
+        assertThat(directory.catalog().manifests()).isEmpty();
+        assertThat(directory.catalog().unfinished()).hasSize(1);
         assertThatThrownBy(() -> new Restore(directory, target, Restore.Options.DEFAULT, state -> {}).run())
                 .isInstanceOf(BackupException.class)
                 .hasMessageContaining("no complete backup");
@@ -169,15 +173,15 @@ class BackupCreatorTest extends BackupFixture {
         source.fault = Source.NO_FAULT;
         put("t", "key-1", "after the first was begun");
         assertThat(backup(BackupCreator.Options.DEFAULT).run().number()).isEqualTo(1);
-        assertThat(new BackupDirectory(root).interrupted()).isEmpty();
+        assertThat(BackupRepository.in(root).catalog().directories()).hasSize(1);
         restoresAsItIs();
     }
 
     @Test
     void aBackupThatFailedBeforeItBeganDoesNotBlockTheNext() throws IOException {
-        Files.createDirectories(root.resolve("000001.partial"));
+        Files.createDirectories(root.resolve(BackupRepository.newDirectory(1)));
         assertThat(backup(RESUME).run().number()).isEqualTo(1);
-        Files.createDirectories(root.resolve("000002.partial"));
+        Files.createDirectories(root.resolve(BackupRepository.newDirectory(2)));
         assertThat(backup(BackupCreator.Options.DEFAULT).run().number()).isEqualTo(2);
         restoresAsItIs();
     }
@@ -198,6 +202,37 @@ class BackupCreatorTest extends BackupFixture {
         assertThat(backup(BackupCreator.Options.DEFAULT).run().tables().get(0).partitions())
                 .isEqualTo(2);
         restoresAsItIs();
+    }
+
+    @Test
+    void withRetentionEveryNthBackupIsFullAndAllThatRemainAreIntact() throws IOException {
+        var repository = BackupRepository.in(root);
+        for (int number = 1; number <= 8; number++) {
+            put("t", "key-" + number, "changed");
+            var made = backup(new BackupCreator.Options(Manifest.Scope.CLUSTER, false, false, 3, true))
+                    .run();
+            Retention.apply(repository, made, OptionalInt.of(3));
+            assertThat(made.holdsAllData()).as("backup %d is full", number).isEqualTo(number % 3 == 1);
+            var report = new BackupVerifier(repository, bytes -> {}).run();
+            assertThat(report.problems()).isEmpty();
+            assertThat(report.backups()).isBetween(Math.min(number, 3), 5);
+        }
+        restoresAsItIs();
+    }
+
+    @Test
+    void aFileThatCannotBeReadBackFailsTheBackup() throws IOException {
+        var storage = new DirectoryStorage(root);
+        InvocationHandler losesRecords = (proxy, method, arguments) ->
+                method.getName().equals("read") && arguments[0].toString().endsWith(".records")
+                        ? InputStream.nullInputStream()
+                        : method.invoke(storage, arguments);
+        var faulty = new BackupRepository((BackupStorage) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {BackupStorage.class}, losesRecords));
+        assertThatThrownBy(
+                        new BackupCreator(faulty, source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})::run)
+                .isInstanceOf(BackupException.Corrupt.class);
+        assertThat(BackupRepository.in(root).catalog().newest()).isZero();
     }
 
     @Test
@@ -263,25 +298,32 @@ class BackupCreatorTest extends BackupFixture {
 
     private Restore.Result restore(Optional<String> as, boolean overwrite) throws IOException {
         var options = new Restore.Options(
-                Optional.of("t"), as, OptionalInt.empty(), OptionalLong.empty(), OptionalInt.empty(), overwrite);
-        return new Restore(new BackupDirectory(root), target, options, state -> {}).run();
+                Manifest.Scope.of("t"),
+                as,
+                OptionalInt.empty(),
+                OptionalLong.empty(),
+                OptionalInt.empty(),
+                overwrite,
+                Restore.Options.DEFAULT.temporary());
+        return new Restore(BackupRepository.in(root), target, options, state -> {}).run();
     }
 
     @Test
     void whatIsNotThereIsSaid() throws IOException {
-        assertThatThrownBy(() -> backup(new BackupCreator.Options(Optional.of("nope"), false, false))
+        assertThatThrownBy(() -> backup(BackupCreator.Options.of(Manifest.Scope.of("nope")))
                         .run())
                 .isInstanceOf(BackupException.class)
                 .hasMessageContaining("'nope'");
         backup(BackupCreator.Options.DEFAULT).run();
         var options = new Restore.Options(
-                Optional.of("nope"),
+                Manifest.Scope.of("nope"),
                 Optional.empty(),
                 OptionalInt.empty(),
                 OptionalLong.empty(),
                 OptionalInt.empty(),
-                false);
-        assertThatThrownBy(() -> new Restore(new BackupDirectory(root), target, options, state -> {}).run())
+                false,
+                Restore.Options.DEFAULT.temporary());
+        assertThatThrownBy(() -> new Restore(BackupRepository.in(root), target, options, state -> {}).run())
                 .isInstanceOf(BackupException.class)
                 .hasMessageContaining("'nope'");
     }

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.aitta.config.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -35,19 +35,19 @@ class BackupFilesTest extends BackupFixture {
 
     private Manifest create() throws IOException {
         return new BackupCreator(
-                        new BackupDirectory(root), source, BackupCreator.Options.DEFAULT, state -> {}, trouble -> {})
+                        BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, state -> {}, trouble -> {})
                 .run();
     }
 
     private List<String> problems() throws IOException {
-        return new BackupVerifier(new BackupDirectory(root), bytes -> {}).run().problems();
+        return new BackupVerifier(BackupRepository.in(root), bytes -> {}).run().problems();
     }
 
     private void restoreIsRejectedNaming(Path file) {
         target.table("t").ifPresent(table -> dropTable("t"));
         target.table("u").ifPresent(table -> dropTable("u"));
         assertThatThrownBy(() ->
-                        new Restore(new BackupDirectory(root), target, Restore.Options.DEFAULT, state -> {}).run())
+                        new Restore(BackupRepository.in(root), target, Restore.Options.DEFAULT, state -> {}).run())
                 .isInstanceOf(BackupException.Corrupt.class)
                 .hasMessageContaining(file.toString());
         assertThat(target.table("t")).as("nothing was written").isEmpty();
@@ -63,7 +63,8 @@ class BackupFilesTest extends BackupFixture {
     void allIsWellAsLongAsNothingHappens() throws IOException {
         assertThat(problems()).isEmpty();
         assertThat(files(".records")).hasSize(6);
-        assertThat(new BackupDirectory(root).manifest(2).holdsAllData()).isFalse();
+        assertThat(BackupRepository.in(root).catalog().manifest(2).orElseThrow().holdsAllData())
+                .isFalse();
     }
 
     @Test
@@ -112,55 +113,64 @@ class BackupFilesTest extends BackupFixture {
 
     @Test
     void aWholeFileOfAnEarlierTimeIsNotTakenForThisOne() throws IOException {
-        String name = "000001/u." + target.table("u").orElseThrow().getCreatedEpoch() + "/00000.records";
-        Path file = root.resolve(name);
+        String name = "u." + target.table("u").orElseThrow().getCreatedEpoch() + "/00000.records";
+        Path file = directoryOf(root, 1).resolve(name);
         Path elsewhere = root.resolveSibling(root.getFileName() + "-elsewhere");
         try {
             put("u", "key-2", "later");
             new BackupCreator(
-                            new BackupDirectory(elsewhere),
+                            BackupRepository.in(elsewhere),
                             source,
-                            new BackupCreator.Options(Optional.of("u"), false, false),
+                            BackupCreator.Options.of(Manifest.Scope.of("u")),
                             state -> {},
                             trouble -> {})
                     .run();
-            Files.copy(elsewhere.resolve(name), file, java.nio.file.StandardCopyOption.REPLACE_EXISTING);
+            Files.copy(
+                    directoryOf(elsewhere, 1).resolve(name), file, java.nio.file.StandardCopyOption.REPLACE_EXISTING);
             assertThat(problems()).singleElement().asString().contains(file.toString(), "manifest");
         } finally {
-            BackupDirectory.discard(elsewhere);
+            Directories.delete(elsewhere);
         }
     }
 
     @Test
-    void aCorruptOrMissingManifestIsNamed() throws IOException {
-        Path file = root.resolve("000002/manifest.json");
+    void aCorruptManifestOrMissingClusterDataIsNamed() throws IOException {
+        Path file = root.resolve("000002.json");
         String before = Files.readString(file);
         Files.writeString(file, before.replaceFirst("\"events\" : \\d+", "\"events\" : 77"));
         assertThat(problems()).singleElement().asString().contains(file.toString(), "checksum");
         restoreIsRejectedNaming(file);
         Files.writeString(file, before.substring(0, before.length() / 2));
         assertThat(problems()).singleElement().asString().contains(file.toString());
-        Files.writeString(file, before.replaceFirst("\"format\" : 3", "\"format\" : 9"));
+        Files.writeString(file, before.replaceFirst("\"format\" : 4", "\"format\" : 9"));
         assertThat(problems()).singleElement().asString().contains(file.toString(), "format 9");
-        Files.delete(file);
-        assertThat(problems()).singleElement().asString().contains(file.toString(), "missing");
+        Files.writeString(file, before);
+        Path clusterData = directoryOf(root, 2).resolve("cluster.json");
+        Files.delete(clusterData);
+        assertThat(problems()).singleElement().asString().contains(clusterData.toString(), "missing");
+        restoreIsRejectedNaming(clusterData);
+    }
+
+    @Test
+    void aCorruptManifestStopsNeitherLaterBackupsNorTheirRestore() throws IOException {
+        Files.writeString(root.resolve("000002.json"), "corrupt");
+        assertThat(create().bases()).containsExactly(1);
+        var before = content("t");
+        dropTable("t");
+        dropTable("u");
+        new Restore(BackupRepository.in(root), target, Restore.Options.DEFAULT, state -> {}).run();
+        assertThat(content("t")).isEqualTo(before);
     }
 
     @Test
     void anIncrementalBackupIsUnusableWithoutItsBase() throws IOException {
-        var directory = new BackupDirectory(root);
-        BackupDirectory.discard(root.resolve("000001"));
+        var directory = BackupRepository.in(root);
+        Files.delete(root.resolve("000001.json"));
         assertThat(problems()).hasSize(3).allMatch(problem -> problem.contains("needs the data of backup 1"));
         assertThatThrownBy(() -> new Restore(directory, target, Restore.Options.DEFAULT, state -> {}).run())
                 .isInstanceOf(BackupException.Corrupt.class)
                 .hasMessageContaining("needs the data of backup 1");
-        var next = new BackupCreator(
-                        directory,
-                        source,
-                        new BackupCreator.Options(Optional.empty(), true, false),
-                        state -> {},
-                        trouble -> {})
-                .run();
+        var next = create();
         assertThat(next.number()).isEqualTo(3);
         assertThat(next.holdsAllData()).isTrue();
         var before = content("t");

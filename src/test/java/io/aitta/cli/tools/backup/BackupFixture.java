@@ -11,8 +11,10 @@ import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -60,6 +62,12 @@ abstract class BackupFixture extends SingleNodeFixture {
             return node.now().plus(clockAhead);
         }
 
+        /** Other tests leave scripts in the shared node. */
+        @Override
+        public ClusterData clusterData() {
+            return ClusterData.NONE;
+        }
+
         @Override
         public Topology topology() {
             var topology = node.topology();
@@ -97,6 +105,15 @@ abstract class BackupFixture extends SingleNodeFixture {
                 method.getName().equals("now") ? target.now().plus(ahead) : method.invoke(target, arguments);
         return (RestoreTarget)
                 Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {RestoreTarget.class}, handler);
+    }
+
+    /** The directory of the run that has made, or is making, this backup. */
+    static Path directoryOf(Path root, int number) throws IOException {
+        return BackupRepository.in(root).catalog().directories().stream()
+                .filter(name -> BackupRepository.numberOf(name) == number)
+                .map(root::resolve)
+                .findAny()
+                .orElseThrow();
     }
 
     static void put(String table, String key, String value) {

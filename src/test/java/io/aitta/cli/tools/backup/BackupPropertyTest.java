@@ -77,7 +77,7 @@ class BackupPropertyTest extends BackupFixture {
             source.hasTrimmedChanges = trims && backups.size() == 2;
             backup();
         }
-        assertThat(new BackupVerifier(new BackupDirectory(root), bytes -> {})
+        assertThat(new BackupVerifier(BackupRepository.in(root), bytes -> {})
                         .run()
                         .problems())
                 .isEmpty();
@@ -144,7 +144,7 @@ class BackupPropertyTest extends BackupFixture {
         backup();
         dropTable("single");
         dropTable("sharded");
-        new Restore(new BackupDirectory(root), target, Restore.Options.DEFAULT, state -> {}).run();
+        new Restore(BackupRepository.in(root), target, Restore.Options.DEFAULT, state -> {}).run();
         assertThat(target.table("single").orElseThrow().getSharded()).isFalse();
         assertThat(target.table("sharded").orElseThrow().getSharded()).isTrue();
     }
@@ -209,7 +209,7 @@ class BackupPropertyTest extends BackupFixture {
 
     private Manifest backup() throws IOException {
         return new BackupCreator(
-                        new BackupDirectory(root), source, BackupCreator.Options.DEFAULT, state -> {}, trouble -> {})
+                        BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, state -> {}, trouble -> {})
                 .run();
     }
 
@@ -217,10 +217,8 @@ class BackupPropertyTest extends BackupFixture {
     private static Map<ByteString, Row> later(Map<ByteString, Row> content) {
         var left = new HashMap<ByteString, Row>();
         content.forEach((key, row) -> {
-            if (row.hoursToLive() == 0) {
+            if (row.hoursToLive() == 0 || row.hoursToLive() > HOURS_LATER) {
                 left.put(key, row);
-            } else if (row.hoursToLive() > HOURS_LATER) {
-                left.put(key, new Row(row.value(), row.hoursToLive() - HOURS_LATER));
             }
         });
         return left;
@@ -228,9 +226,15 @@ class BackupPropertyTest extends BackupFixture {
 
     private Map<ByteString, Row> restored(OptionalInt number, OptionalLong until, int partitions) throws IOException {
         var options = new Restore.Options(
-                Optional.of("t"), Optional.of("copy"), number, until, OptionalInt.of(partitions), true);
+                Manifest.Scope.of("t"),
+                Optional.of("copy"),
+                number,
+                until,
+                OptionalInt.of(partitions),
+                true,
+                Restore.Options.DEFAULT.temporary());
         var later = targetAhead(Duration.ofHours(HOURS_LATER).plusMinutes(1));
-        new Restore(new BackupDirectory(root), later, options, state -> {}).run();
+        new Restore(BackupRepository.in(root), later, options, state -> {}).run();
         assertThat(target.table("copy").orElseThrow().getPartitions()).isEqualTo(partitions);
         return content("copy");
     }

@@ -27,6 +27,8 @@ import org.rocksdb.RocksDBException;
 
 /** Checks which hash fields remain when the changes in a backup are replayed. */
 class ReplayedRowsTest extends SingleNodeFixture {
+    private static final long FUTURE = 9_000_000_000_000L;
+
     @TempDir
     Path directory;
 
@@ -68,7 +70,7 @@ class ReplayedRowsTest extends SingleNodeFixture {
     void aRestoredHashGetsItsTimeToLiveWhenItHasItsFields() throws Exception {
         rows.changeFields(fields("h", "a", "1"));
         assertThat(rows.expire(event(Event.Kind.KIND_EXPIRY_CHANGED, "h")
-                        .setExpiresAtMillis(3_600_000)
+                        .setExpiresAtMillis(FUTURE)
                         .build()))
                 .isTrue();
         var totals = restoreAt(4_000);
@@ -95,10 +97,36 @@ class ReplayedRowsTest extends SingleNodeFixture {
         assertThat(totals.leftOut()).isEqualTo(1);
     }
 
+    @Test
+    void keysExpireAtExactlyTheSameTimeHoweverLateTheirWritesArrive() throws Exception {
+        long now = aitta.client().clusterTime().await().toEpochMilli();
+        for (long expiry : new long[] {now - 1, FUTURE}) {
+            rows.set(event(Event.Kind.KIND_SET, "string" + expiry)
+                    .setExpiresAtMillis(expiry)
+                    .build());
+            rows.changeFields(fields("hash" + expiry, "a", "1").toBuilder()
+                    .setExpiresAtMillis(expiry)
+                    .build());
+        }
+        restoreAt(now - 60_000);
+        for (String type : List.of("string", "hash")) {
+            assertThat(expiryOf(type + FUTURE)).isEqualTo(FUTURE);
+            assertThat(expiryOf(type + (now - 1))).as("there is no such key").isEqualTo(-2);
+        }
+    }
+
+    private static long expiryOf(String key) {
+        return aitta.client()
+                .table("default")
+                .execute("PEXPIRETIME", key)
+                .await()
+                .getInteger();
+    }
+
     private Totals restoreAt(long millis) throws Exception {
         var target = new RestoreTarget.ClientTarget(aitta.client(), BackupFixture.TIMEOUT);
         var clock = Clock.fixed(Instant.ofEpochMilli(millis), ZoneOffset.UTC);
-        var sink = BackupRows.expiring(row -> target.write("default", row), clock);
+        var sink = BackupRows.unlessExpired((key, row) -> target.write("default", row, key.expiresAtMillis()), clock);
         var pump = new Pump<BackupRows.Key>(sink, Checkpoint.none(), failure -> false, totals -> {});
         var events = new ArrayList<Event>();
         rows.forEach(events::add);

@@ -27,9 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 /** A restore with --overwrite that cannot succeed leaves the data alone. */
 @Timeout(60)
 class RestoreChecksTest extends BackupFixture {
-    private static final Restore.Options OVERWRITE = new Restore.Options(
-            Optional.empty(), Optional.empty(), OptionalInt.empty(), OptionalLong.empty(), OptionalInt.empty(), true);
-
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());
 
@@ -49,7 +46,7 @@ class RestoreChecksTest extends BackupFixture {
         for (String value : List.of("first", "v".repeat(1000))) {
             put("a", "changed", value);
             new BackupCreator(
-                            new BackupDirectory(root), source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})
+                            BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})
                     .run();
         }
         put("a", "newer", "than the backup");
@@ -57,25 +54,28 @@ class RestoreChecksTest extends BackupFixture {
     }
 
     private void restore() throws IOException {
-        try (var client = AittaClient.builder().endpoints(proxy.endpoints()).build()) {
-            var proxied = new RestoreTarget.ClientTarget(client, TIMEOUT);
-            new Restore(new BackupDirectory(root), proxied, OVERWRITE, now -> {}).run();
-        }
+        restoreIn(temporary);
     }
 
     private void restoreIn(Path temporaryDirectory) throws IOException {
-        String usual = System.setProperty("java.io.tmpdir", temporaryDirectory.toString());
-        try {
-            restore();
-        } finally {
-            System.setProperty("java.io.tmpdir", usual);
+        var overwrite = new Restore.Options(
+                Manifest.Scope.CLUSTER,
+                Optional.empty(),
+                OptionalInt.empty(),
+                OptionalLong.empty(),
+                OptionalInt.empty(),
+                true,
+                temporaryDirectory);
+        try (var client = AittaClient.builder().endpoints(proxy.endpoints()).build()) {
+            var proxied = new RestoreTarget.ClientTarget(client, TIMEOUT);
+            new Restore(BackupRepository.in(root), proxied, overwrite, now -> {}).run();
         }
     }
 
     @Test
     void theTemporaryDirectoryIsUnusable() {
         assertThatThrownBy(() -> restoreIn(temporary.resolve("missing")))
-                .hasMessageContainingAll("missing", "-Djava.io.tmpdir");
+                .hasMessageContainingAll("missing", "--temp-dir");
         assertThat(content("a")).isEqualTo(before);
     }
 

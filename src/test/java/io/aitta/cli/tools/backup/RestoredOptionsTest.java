@@ -62,12 +62,12 @@ class RestoredOptionsTest extends BackupFixture {
     }
 
     private void backUp() throws IOException {
-        new BackupCreator(new BackupDirectory(root), source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})
+        new BackupCreator(BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})
                 .run();
     }
 
     private TableOptions restoredOptions() throws IOException {
-        new Restore(new BackupDirectory(root), target, Restore.Options.DEFAULT, now -> {}).run();
+        new Restore(BackupRepository.in(root), target, Restore.Options.DEFAULT, now -> {}).run();
         return target.table("t").orElseThrow().getOptions();
     }
 }

@@ -1,0 +1,242 @@
+package io.aitta.cli.tools.backup;
+
+import io.aitta.cli.tools.backup.BackupException.Corrupt;
+import io.aitta.cli.tools.backup.Manifest.TableBackup;
+import io.aitta.config.ConfigException;
+import io.aitta.config.LocalPaths;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+
+/**
+ * The numbered backups of one cluster, in a directory or in S3. A backup may hold only the changes since earlier ones.
+ * Thread-safe.
+ *
+ * <pre>
+ *   000001.json                                  the manifest
+ *   000001-5f0c2a9e41d7/begun.json               what --resume needs
+ *   000001-5f0c2a9e41d7/cluster.json             users and scripts
+ *   000001-5f0c2a9e41d7/users.7/00000.records    partition 0 of the table users, which was created in epoch 7
+ * </pre>
+ *
+ * <p>Concurrent runs are safe without a lock or a clock. Each takes the number after the newest manifest, and writes to a
+ * directory with a random name. Its last step creates the manifest, which only one run can do for each number. So a
+ * directory whose number is taken, and which that manifest does not name, can never become a backup, and may be deleted.
+ */
+public final class BackupRepository implements Closeable {
+    private static final Pattern MANIFEST = Pattern.compile("\\d{6,9}\\.json");
+    private static final Pattern DIRECTORY = Pattern.compile("\\d{6,9}-[0-9a-f]{12}");
+    private static final String BEGUN = "/begun.json";
+
+    /**
+     * A run that has begun, with what is needed to resume it.
+     *
+     * @param tables without files
+     */
+    record Begun(
+            String directory,
+            String clusterId,
+            long startedMillis,
+            boolean full,
+            Manifest.Scope scope,
+            List<TableBackup> tables) {
+        int number() {
+            return numberOf(directory);
+        }
+    }
+
+    /**
+     * The content of a repository at one time.
+     *
+     * @param manifests of the complete backups, by ascending number
+     * @param unreadable the manifests that are corrupt or of an unknown format, by number
+     * @param directories of all runs, complete or not
+     */
+    public record Catalog(List<Manifest> manifests, SortedMap<Integer, Corrupt> unreadable, List<String> directories) {
+        /** The highest number that is taken; 0 if there is none. */
+        public int newest() {
+            int readable = manifests.isEmpty()
+                    ? 0
+                    : manifests.get(manifests.size() - 1).number();
+            return Math.max(readable, unreadable.isEmpty() ? 0 : unreadable.lastKey());
+        }
+
+        /**
+         * Empty if there is no such backup.
+         *
+         * @throws Corrupt if its manifest is unreadable
+         */
+        public Optional<Manifest> manifest(int number) {
+            if (unreadable.containsKey(number)) {
+                throw unreadable.get(number);
+            }
+            return manifests.stream()
+                    .filter(manifest -> manifest.number() == number)
+                    .findFirst();
+        }
+
+        /** The directories of runs that are in progress or were interrupted, and may still become the next backup. */
+        public List<String> unfinished() {
+            return directories.stream()
+                    .filter(name -> numberOf(name) > newest())
+                    .toList();
+        }
+    }
+
+    private final BackupStorage storage;
+
+    BackupRepository(BackupStorage storage) {
+        this.storage = storage;
+    }
+
+    public static BackupRepository in(Path directory) {
+        return new BackupRepository(new DirectoryStorage(directory));
+    }
+
+    /**
+     * @param location a directory, or {@code s3://BUCKET/PREFIX}
+     * @param environment has the {@code AWS_*} variables for S3
+     * @throws ConfigException if the location or a variable is invalid
+     */
+    public static BackupRepository open(String location, Map<String, String> environment) {
+        if (location.isBlank()) {
+            throw new ConfigException("the name of a file or directory is missing");
+        }
+        if (location.startsWith("s3:")) {
+            return new BackupRepository(S3Storage.open(location, environment));
+        }
+        if (LocalPaths.isUrl(location)) {
+            throw new ConfigException("the location is a URL of an unsupported kind: give a local directory, or"
+                    + " s3://BUCKET/PREFIX with the server in AWS_ENDPOINT_URL");
+        }
+        return in(Path.of(location));
+    }
+
+    /** The absolute path or the URL. */
+    public String location() {
+        return storage.locate("");
+    }
+
+    BackupStorage storage() {
+        return storage;
+    }
+
+    /** Reads all manifests. */
+    public Catalog catalog() throws IOException {
+        var names = storage.list();
+        var manifests = new ArrayList<Manifest>();
+        var unreadable = new TreeMap<Integer, Corrupt>();
+        for (int number : numbersIn(names)) {
+            try {
+                manifests.add(manifest(number));
+            } catch (Corrupt corrupt) {
+                // Otherwise the retention of another run has just deleted it.
+                if (storage.exists(manifestName(number))) {
+                    unreadable.put(number, corrupt);
+                }
+            }
+        }
+        return new Catalog(
+                manifests,
+                unreadable,
+                names.stream().filter(DIRECTORY.asMatchPredicate()).sorted().toList());
+    }
+
+    private static List<Integer> numbersIn(List<String> names) {
+        return names.stream()
+                .filter(MANIFEST.asMatchPredicate())
+                .map(BackupRepository::numberOf)
+                .sorted()
+                .toList();
+    }
+
+    private Manifest manifest(int number) throws IOException {
+        var manifest = ChecksummedJson.read(storage, manifestName(number), Manifest.class);
+        if (manifest.number() != number) {
+            throw new Corrupt("'" + storage.locate(manifestName(number)) + "' belongs to backup " + manifest.number());
+        }
+        return manifest;
+    }
+
+    static String newDirectory(int number) {
+        var random = new byte[6];
+        new SecureRandom().nextBytes(random);
+        return name(number) + "-" + HexFormat.of().formatHex(random);
+    }
+
+    void begin(Begun begun) throws IOException {
+        ChecksummedJson.create(storage, begun.directory() + BEGUN, begun);
+    }
+
+    /** Returns the unfinished run that began last; empty if none can be resumed. */
+    Optional<Begun> resumable(Catalog catalog) throws IOException {
+        Begun last = null;
+        for (String directory : catalog.unfinished()) {
+            if (numberOf(directory) == catalog.newest() + 1 && storage.exists(directory + BEGUN)) {
+                var begun = ChecksummedJson.read(storage, directory + BEGUN, Begun.class);
+                last = last == null || begun.startedMillis() > last.startedMillis() ? begun : last;
+            }
+        }
+        return Optional.ofNullable(last);
+    }
+
+    /**
+     * Makes a backup complete, once all of its files are written.
+     *
+     * @throws BackupException if another run has completed first
+     */
+    void complete(Manifest manifest) throws IOException {
+        // The name alone is no proof: for a very slow run, retention may have freed it again.
+        checkNotOvertaken(manifest.number());
+        // If a response was lost, the retry finds its own manifest.
+        if (!ChecksummedJson.create(storage, manifestName(manifest.number()), manifest)
+                && !manifest(manifest.number()).equals(manifest)) {
+            throw overtaken();
+        }
+    }
+
+    /** @throws BackupException if a backup with this number, or a higher one, is complete */
+    void checkNotOvertaken(int number) throws IOException {
+        if (numbersIn(storage.list()).stream().anyMatch(taken -> taken >= number)) {
+            throw overtaken();
+        }
+    }
+
+    private BackupException overtaken() {
+        return new BackupException("another backup was made in '" + location()
+                + "' at the same time, and completed first; this one is abandoned");
+    }
+
+    /** Removes a backup from the catalog. Its directory remains. */
+    void deleteManifest(int number) throws IOException {
+        storage.delete(manifestName(number));
+    }
+
+    /** @param name of a manifest or a directory */
+    static int numberOf(String name) {
+        return Integer.parseInt(name.split("\\D", 2)[0]);
+    }
+
+    private static String manifestName(int number) {
+        return name(number) + ".json";
+    }
+
+    private static String name(int number) {
+        return String.format(Locale.ROOT, "%06d", number);
+    }
+
+    @Override
+    public void close() throws IOException {
+        storage.close();
+    }
+}

@@ -1,0 +1,49 @@
+package io.aitta.cli.tools.backup;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.NoSuchFileException;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Where the files of backups are. A name is relative, with slashes. A file appears completely or not at all, and is never
+ * changed. Thread-safe. A storage that fails throws {@link IOException} or {@link BackupException}.
+ */
+interface BackupStorage extends Closeable {
+    /** A file that is being written. Closing it without a commit discards it. Not thread-safe. */
+    interface Upload extends Closeable {
+        void write(byte[] bytes) throws IOException;
+
+        /** Makes the file durable and visible. Returns false, and changes nothing, if a file has this name already. */
+        boolean commit() throws IOException;
+    }
+
+    /** The path or URL of a file, for messages; that of the storage for the empty name. */
+    String locate(String name);
+
+    /** The names of the files and directories at the top level, in any order. */
+    List<String> list() throws IOException;
+
+    boolean exists(String name) throws IOException;
+
+    /** @throws NoSuchFileException if there is no such file */
+    InputStream read(String name) throws IOException;
+
+    Upload create(String name) throws IOException;
+
+    /** Deletes a file, if it exists. */
+    void delete(String name) throws IOException;
+
+    /** Deletes all files below a directory, including those that were never committed. */
+    void deleteDirectory(String name) throws IOException;
+
+    /**
+     * Excludes other backups until the result is closed, or the process exits.
+     *
+     * @return empty if the storage has no locks
+     * @throws BackupException if another backup has the lock
+     */
+    Optional<Closeable> lock() throws IOException;
+}

@@ -1,0 +1,364 @@
+package io.aitta.cli.tools.backup;
+
+import com.google.common.base.Throwables;
+import io.aitta.config.ConfigException;
+import java.io.ByteArrayOutputStream;
+import java.io.Closeable;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import javax.net.ssl.SSLHandshakeException;
+import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.NoSuchBucketException;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.utils.Md5Utils;
+
+/**
+ * Backups below a prefix of an S3 bucket. Objects move in parts that are held in memory, so nothing is staged on disk,
+ * and the SDK can retry each request. There are no locks: {@code If-None-Match} decides who gets a name.
+ */
+final class S3Storage implements BackupStorage {
+    private static final Pattern URL = Pattern.compile("s3://([A-Za-z0-9][A-Za-z0-9._-]{2,62})((?:/[\\w.=+@-]+)*)/?");
+
+    /** An object has at most 10,000 parts. Each thousand is larger by this much, which allows for 430 GiB. */
+    static final int PART_BYTES = 8 << 20;
+
+    private static final int NOT_FOUND = 404;
+    private static final int CONFLICT = 409;
+    private static final int PRECONDITION_FAILED = 412;
+    private static final int RANGE_NOT_SATISFIABLE = 416;
+    private static final int NOT_IMPLEMENTED = 501;
+
+    private final S3Client s3;
+    private final String bucket;
+
+    /** Empty, or ends with a slash. */
+    private final String prefix;
+
+    private S3Storage(S3Client s3, String bucket, String prefix) {
+        this.s3 = s3;
+        this.bucket = bucket;
+        this.prefix = prefix;
+    }
+
+    /** @throws ConfigException if the URL or the environment is invalid */
+    static BackupStorage open(String url, Map<String, String> environment) {
+        var parts = URL.matcher(url);
+        if (!parts.matches() || (url + "/").matches(".*/\\.\\.?/.*")) {
+            // The URL is not repeated, because it may have a password.
+            throw new ConfigException(
+                    "an S3 location is s3://BUCKET or s3://BUCKET/PREFIX. The names between the slashes"
+                            + " have letters, digits and . _ - = + @. The server is named by AWS_ENDPOINT_URL");
+        }
+        return new S3Storage(new S3Clients(environment).create(), parts.group(1), (parts.group(2) + "/").substring(1));
+    }
+
+    @Override
+    public String locate(String name) {
+        return ("s3://" + bucket + "/" + prefix + name).replaceFirst("/$", "");
+    }
+
+    @Override
+    public List<String> list() {
+        return call("list", "", () -> {
+            var keys = new ArrayList<String>();
+            for (var page : s3.listObjectsV2Paginator(
+                    list -> list.bucket(bucket).prefix(prefix).delimiter("/"))) {
+                page.contents().forEach(object -> keys.add(object.key()));
+                page.commonPrefixes().forEach(directory -> keys.add(directory.prefix()));
+            }
+            return keys.stream()
+                    .map(key -> key.substring(prefix.length()).replaceFirst("/$", ""))
+                    .toList();
+        });
+    }
+
+    @Override
+    public boolean exists(String name) {
+        return call(
+                        "read",
+                        name,
+                        () -> ifFound(
+                                () -> s3.headObject(head -> head.bucket(bucket).key(prefix + name))))
+                .isPresent();
+    }
+
+    @Override
+    public InputStream read(String name) throws NoSuchFileException {
+        var download = new Download(name);
+        download.fetch();
+        return download;
+    }
+
+    @Override
+    public Upload create(String name) {
+        return new PartUpload(name);
+    }
+
+    @Override
+    public void delete(String name) {
+        // One at a time, because DeleteObjects needs a checksum on which servers do not agree.
+        call(
+                "delete",
+                name,
+                () -> ifFound(
+                        () -> s3.deleteObject(delete -> delete.bucket(bucket).key(prefix + name))));
+    }
+
+    @Override
+    public void deleteDirectory(String name) {
+        String below = prefix + name + "/";
+        // The uploads go first: once its objects are gone, no listing shows the directory.
+        call(
+                        "list the uploads in",
+                        name,
+                        () ->
+                                s3
+                                        .listMultipartUploadsPaginator(
+                                                list -> list.bucket(bucket).prefix(below))
+                                        .uploads()
+                                        .stream()
+                                        .toList())
+                .forEach(upload -> abort(upload.key().substring(prefix.length()), upload.uploadId()));
+        call(
+                        "list",
+                        name,
+                        () -> s3
+                                .listObjectsV2Paginator(
+                                        list -> list.bucket(bucket).prefix(below))
+                                .contents()
+                                .stream()
+                                .toList())
+                .forEach(object -> delete(object.key().substring(prefix.length())));
+    }
+
+    private void abort(String name, String uploadId) {
+        call(
+                "abort the upload of",
+                name,
+                () -> ifFound(() -> s3.abortMultipartUpload(
+                        abort -> abort.bucket(bucket).key(prefix + name).uploadId(uploadId))));
+    }
+
+    @Override
+    public Optional<Closeable> lock() {
+        return Optional.empty();
+    }
+
+    @Override
+    public void close() {
+        s3.close();
+    }
+
+    /** Reads an object by ranges. A single response would time out while a restore waits for the cluster. */
+    private final class Download extends InputStream {
+        private final String name;
+        private ByteBuffer part = ByteBuffer.allocate(0);
+        private long fetched;
+        private boolean hasMore = true;
+
+        Download(String name) {
+            this.name = name;
+        }
+
+        void fetch() throws NoSuchFileException {
+            part = call("read", name, () -> ifFound(this::nextRange))
+                    .orElseThrow(() -> new NoSuchFileException(locate(name)));
+            fetched += part.remaining();
+            hasMore = part.remaining() == PART_BYTES;
+        }
+
+        private ByteBuffer nextRange() {
+            String range = "bytes=" + fetched + "-" + (fetched + PART_BYTES - 1);
+            try {
+                return s3.getObjectAsBytes(
+                                get -> get.bucket(bucket).key(prefix + name).range(range))
+                        .asByteBuffer();
+            } catch (S3Exception e) {
+                if (e.statusCode() != RANGE_NOT_SATISFIABLE) {
+                    throw e;
+                }
+                return ByteBuffer.allocate(0);
+            }
+        }
+
+        private boolean isAtEnd() throws NoSuchFileException {
+            if (!part.hasRemaining() && hasMore) {
+                fetch();
+            }
+            return !part.hasRemaining();
+        }
+
+        @Override
+        public int read() throws NoSuchFileException {
+            return isAtEnd() ? -1 : Byte.toUnsignedInt(part.get());
+        }
+
+        @Override
+        public int read(byte[] into, int offset, int length) throws NoSuchFileException {
+            if (length > 0 && isAtEnd()) {
+                return -1;
+            }
+            int count = Math.min(length, part.remaining());
+            part.get(into, offset, count);
+            return count;
+        }
+    }
+
+    /** Sends a small object in one request, and a larger one as a multipart upload. */
+    private final class PartUpload implements Upload {
+        private final String name;
+        private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
+        private final List<CompletedPart> parts = new ArrayList<>();
+
+        /** Null unless a multipart upload is open. */
+        private String uploadId;
+
+        PartUpload(String name) {
+            this.name = name;
+        }
+
+        @Override
+        public void write(byte[] bytes) {
+            for (int at = 0; at < bytes.length; ) {
+                int free = PART_BYTES * (1 + parts.size() / 1_000) - buffer.size();
+                if (free == 0) {
+                    sendPart();
+                }
+                int count = Math.min(free, bytes.length - at);
+                buffer.write(bytes, at, count);
+                at += count;
+            }
+        }
+
+        private void sendPart() {
+            if (uploadId == null) {
+                uploadId = call(
+                                "write",
+                                name,
+                                () -> s3.createMultipartUpload(
+                                        create -> create.bucket(bucket).key(prefix + name)))
+                        .uploadId();
+            }
+            byte[] bytes = buffer.toByteArray();
+            int number = parts.size() + 1;
+            var sent = call(
+                    "write",
+                    name,
+                    () -> s3.uploadPart(
+                            part -> part.bucket(bucket)
+                                    .key(prefix + name)
+                                    .uploadId(uploadId)
+                                    .partNumber(number)
+                                    .contentMD5(Md5Utils.md5AsBase64(bytes)),
+                            RequestBody.fromBytes(bytes)));
+            parts.add(
+                    CompletedPart.builder().partNumber(number).eTag(sent.eTag()).build());
+            buffer.reset();
+        }
+
+        @Override
+        public boolean commit() {
+            if (uploadId == null) {
+                byte[] bytes = buffer.toByteArray();
+                return ifAbsent(condition -> s3.putObject(
+                        put -> put.bucket(bucket)
+                                .key(prefix + name)
+                                .contentMD5(Md5Utils.md5AsBase64(bytes))
+                                .ifNoneMatch(condition),
+                        RequestBody.fromBytes(bytes)));
+            }
+            sendPart();
+            boolean isCreated = ifAbsent(condition -> s3.completeMultipartUpload(complete -> complete.bucket(bucket)
+                    .key(prefix + name)
+                    .uploadId(uploadId)
+                    .multipartUpload(upload -> upload.parts(parts))
+                    .ifNoneMatch(condition)));
+            if (isCreated) {
+                uploadId = null;
+            }
+            return isCreated;
+        }
+
+        /** @param request gets the value of If-None-Match, or null for none */
+        private boolean ifAbsent(Consumer<String> request) {
+            return call("write", name, () -> {
+                try {
+                    request.accept("*");
+                    return true;
+                } catch (S3Exception e) {
+                    if (e.statusCode() == PRECONDITION_FAILED || e.statusCode() == CONFLICT) {
+                        return false;
+                    } else if (e.statusCode() != NOT_IMPLEMENTED) {
+                        throw e;
+                    }
+                }
+                // This server has no conditional writes. The check leaves a race of one round trip.
+                boolean isAbsent = !exists(name);
+                if (isAbsent) {
+                    request.accept(null);
+                }
+                return isAbsent;
+            });
+        }
+
+        @Override
+        public void close() {
+            if (uploadId != null) {
+                abort(name, uploadId);
+            }
+        }
+    }
+
+    private static <T> Optional<T> ifFound(Supplier<T> request) {
+        try {
+            return Optional.of(request.get());
+        } catch (S3Exception e) {
+            if (e.statusCode() != NOT_FOUND || e instanceof NoSuchBucketException) {
+                throw e;
+            }
+            return Optional.empty();
+        }
+    }
+
+    /** @param action completes "cannot", before the name */
+    private <T> T call(String action, String name, Supplier<T> request) {
+        try {
+            return request.get();
+        } catch (SdkException e) {
+            throw new BackupException("cannot " + action + " '" + locate(name) + "': " + explain(e), e);
+        }
+    }
+
+    private String explain(SdkException failure) {
+        if (failure instanceof NoSuchBucketException) {
+            return "there is no bucket '" + bucket + "'; create it first";
+        }
+        if (failure instanceof S3Exception rejected) {
+            var details = rejected.awsErrorDetails();
+            return "the server responded with HTTP " + rejected.statusCode()
+                    + (details.errorCode() == null
+                            ? ""
+                            : " (" + details.errorCode() + ": " + details.errorMessage() + ")")
+                    + switch (rejected.statusCode()) {
+                        case 401, 403 -> "; check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and their permissions";
+                        case 301, 400, 404 -> "; check AWS_REGION and AWS_ENDPOINT_URL";
+                        default -> "";
+                    };
+        }
+        String cause = Throwables.getRootCause(failure).toString();
+        return Throwables.getCausalChain(failure).stream().anyMatch(SSLHandshakeException.class::isInstance)
+                ? "TLS failed (" + cause + "); if the server has a private CA, set AWS_CA_BUNDLE to its PEM file"
+                : "the request failed (" + cause + "); check that the server runs, and AWS_ENDPOINT_URL";
+    }
+}

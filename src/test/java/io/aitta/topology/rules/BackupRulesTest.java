@@ -1,0 +1,46 @@
+package io.aitta.topology.rules;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.aitta.proto.v1.RecordBackupRequest;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.TopologyCommand.ByAdmin;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class BackupRulesTest {
+    private static final long HOUR = 3_600_000;
+
+    private Topology topology = new Topology(new Epoch(7), "c", List.of(), Map.of());
+
+    /** Returns the hour of the last backup afterwards, as another node decodes it. */
+    private long record(long hour, long nowHour) {
+        var backup = RecordBackupRequest.newBuilder()
+                .setLocation("/backups")
+                .setStartedMillis(hour * HOUR)
+                .build();
+        var next = AdminRules.apply(topology, new ByAdmin(backup, Set.of(), 1, nowHour * HOUR));
+        topology = TopologyCodec.decode(TopologyCodec.encode(next.build()));
+        return topology.lastBackup().orElseThrow().getStartedMillis() / HOUR;
+    }
+
+    @Test
+    void theBackupThatBeganLastCounts() {
+        assertThat(topology.lastBackup()).isEmpty();
+        assertThat(record(2, 2)).isEqualTo(2);
+        assertThat(record(1, 3)).isEqualTo(2);
+        assertThat(record(3, 3)).isEqualTo(3);
+    }
+
+    @Test
+    void aTimeInTheFutureCannotSilenceTheAlert() {
+        assertThatThrownBy(() -> record(100, 2)).hasMessageContaining("in the future");
+        assertThat(record(100, 100)).as("while the clocks are wrong").isEqualTo(100);
+        assertThat(record(3, 3)).as("after they were corrected").isEqualTo(3);
+    }
+}

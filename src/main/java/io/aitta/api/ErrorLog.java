@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.common.UserSyntax;
 import io.aitta.metrics.Outcome;
 import java.util.Locale;
 import org.slf4j.Logger;
@@ -46,6 +47,7 @@ final class ErrorLog {
                 error.code().name(),
                 error.reason(),
                 nanos / 1e6,
-                error.message()));
+                // An error may quote its request, such as a mistyped AUTH.
+                UserSyntax.withoutTokens(error.message())));
     }
 }

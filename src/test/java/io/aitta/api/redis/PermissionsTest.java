@@ -2,6 +2,10 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import com.google.protobuf.ByteString;
 import io.aitta.api.FakeTopology;
 import io.aitta.common.PartitionId;
@@ -29,6 +33,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
 
 /** Tests which commands a token allows, and how quotas limit them. */
 class PermissionsTest {
@@ -335,6 +340,27 @@ class PermissionsTest {
         } finally {
             connections.forEach(RespClient::close);
         }
+    }
+
+    @Test
+    void theLogHasNoTokenOfAMistypedCommand() throws Exception {
+        var logger = (Logger) LoggerFactory.getLogger("io.aitta.requests");
+        var log = new ListAppender<ILoggingEvent>();
+        log.start();
+        logger.setLevel(Level.INFO);
+        logger.addAppender(log);
+        // The server of the other tests may have used up its lines of this second.
+        try (var own = new OpenRedisServer(FakeTopology.of(1, "default", 1), PortSecurity.NONE, 10);
+                var mistyping = own.client()) {
+            assertThat(mistyping.call("AUHT", WRITER)).asString().contains(WRITER);
+        } finally {
+            logger.detachAppender(log);
+            logger.setLevel(null);
+        }
+
+        assertThat(List.copyOf(log.list).toString())
+                .contains("'AUHT'", "(redacted)")
+                .doesNotContain(WRITER);
     }
 
     @Test

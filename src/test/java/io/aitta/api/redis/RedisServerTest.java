@@ -95,6 +95,13 @@ class RedisServerTest {
     }
 
     @Test
+    void withoutAuthenticationAclShowsTheDefaultUserOfRedis() {
+        assertThat(client.call("ACL", "WHOAMI")).isEqualTo("default");
+        assertThat(client.call("ACL", "USERS")).isEqualTo(List.of("default"));
+        assertThat(client.call("ACL", "LIST")).isEqualTo(List.of("user default on nopass ~* &* +@all"));
+    }
+
+    @Test
     void anHttpPostClosesTheConnectionBeforeItsBodyRuns() {
         client.write("POST / HTTP/1.0\r\nContent-Length: 16\r\n\r\nSET posted yes\r\n");
         assertThat(client.isClosed()).isTrue();

@@ -1,22 +1,31 @@
 // The entry point: polls the node, and passes its responses to the views.
 
 import { denies, Feed, hasToken, useToken } from './api.js';
-import { LineChart, Samples } from './chart.js';
+import { GAP_MILLIS, LineChart, Samples } from './chart.js';
 import { attribute, byId, el, follow, notice, text } from './dom.js';
-import { bytes, count, latency, millis, number, rate, roundMillis, short } from './format.js';
+import { bytes, count, cpu, latency, millis, number, rate, roundMillis, short, span } from './format.js';
 import { KeyBrowser } from './keys.js';
 import { ClusterMap } from './map.js';
-import { attention, httpEndpointOf, isLive, lacksPrimary, maxLag, membersOf, nameOf } from './model.js';
-import { nodesTable, showMigrations, showNodes, showSlowLog, showTables, slowLogTable, tablesTable } from './panels.js';
+import { attention, expiringCertificates, httpEndpointOf, isLive, lacksPrimary, maxLag, membersOf, nameOf } from './model.js';
+import { nodesTable, showMigrations, showNodes, showTables, SlowLog, tablesTable } from './panels.js';
 
 /** The API reports the live state of no more partitions than this at once. */
 const MAX_LIVE_PARTITIONS = 4096;
 /** A response older than this is shown as stale. */
 const STALE_MILLIS = 6000;
+/** The slow log is grouped in the page, from this many requests. */
+const SLOW_REQUESTS = 500;
+/** As in `aitta check`. */
+const MAX_BACKUP_AGE_MILLIS = 26 * 3_600_000;
+const MIB = 1 << 20;
+const NODE_COLOURS = 6;
 
 const samples = new Samples();
+/** The time of the last sample. The nodes' history fills the gap since then: at the start, and after a pause. */
+let sampledAt = 0;
 const downSince = new Map();
-const tables = { nodes: nodesTable(), tables: tablesTable(), slowLog: slowLogTable() };
+const tables = { nodes: nodesTable(), tables: tablesTable() };
+const slowLog = new SlowLog();
 const keys = new KeyBrowser();
 const map = new ClusterMap(byId('cluster-map'), byId('inspector'), byId('map-table'), () => {
   feeds.partitions.refresh();
@@ -27,9 +36,9 @@ const feeds = {
   nodes: new Feed('nodes', 1000, () => ['nodes'], toldNodes),
   topology: new Feed('topology', 10_000, () => ['topology'], told),
   partitions: new Feed('partitions', 2000, livePartitions, told),
-  info: new Feed('info', 1000, () => ['info'], toldInfo),
+  info: new Feed('info', 1000, () => ['info', { history: Date.now() - sampledAt > GAP_MILLIS || undefined }], toldInfo),
   migrations: new Feed('migrations', 2000, () => ['migrations', { ended: true }], told),
-  slowLog: new Feed('slow-log', 3000, () => ['slow-log'], told),
+  slowLog: new Feed('slow-log', 3000, () => ['slow-log', { limit: SLOW_REQUESTS }], told),
 };
 
 function livePartitions() {
@@ -57,22 +66,47 @@ function toldNodes(feed) {
 }
 
 function toldInfo(feed) {
+  const now = Date.now();
   if (feed.error) {
-    samples.add(Date.now(), {});
+    samples.add(now, {});
   } else {
-    const traffic = feed.data.traffic ?? {};
-    samples.add(Date.now(), {
-      reads: number(traffic.reads_per_second),
-      writes: number(traffic.writes_per_second),
-      failures: number(traffic.failures_per_second),
-      'read-p50': number(traffic.read_p50_millis) || null,
-      'read-p99': number(traffic.read_p99_millis) || null,
-      'write-p50': number(traffic.write_p50_millis) || null,
-      'write-p99': number(traffic.write_p99_millis) || null,
-      lag: Math.max(0, ...(feed.data.tables ?? []).map((table) => number(table.max_lag))),
-    });
+    const { traffic, tables = [], nodes = [], history = [] } = feed.data;
+    if (history.length > 0) {
+      const past = (one) => ({ at: now - number(one.age_millis), values: chartValues(one.traffic, number(one.max_lag), Object.entries(one.nodes)) });
+      samples.backfill(sampledAt, history.map(past));
+      showGaps(history, nodes);
+    }
+    const lag = Math.max(0, ...tables.map((table) => number(table.max_lag)));
+    samples.add(now, chartValues(traffic, lag, nodes.filter((status) => status.process).map((status) => [status.node, status.process])));
+    sampledAt = now;
   }
   told(feed);
+}
+
+/** @param processes pairs of a node's id and what its process takes */
+function chartValues(traffic = {}, lag, processes) {
+  const values = {
+    reads: number(traffic.reads_per_second),
+    writes: number(traffic.writes_per_second),
+    failures: number(traffic.failures_per_second),
+    'read-p50': number(traffic.read_p50_millis) || null,
+    'read-p99': number(traffic.read_p99_millis) || null,
+    'write-p50': number(traffic.write_p50_millis) || null,
+    'write-p99': number(traffic.write_p99_millis) || null,
+    lag,
+  };
+  for (const [node, process] of processes) {
+    values[`cpu ${node}`] = number(process.cpu_cores);
+    values[`memory ${node}`] = number(process.resident_bytes) / MIB || null;
+  }
+  return values;
+}
+
+/** The sums of the past lack the nodes that have lost their history. Nodes never start in the same second, which is no gap. */
+function showGaps(history, nodes) {
+  const lacking = nodes.filter(({ node, responded }) => !responded || history.filter((one) => !Object.hasOwn(one.nodes, node)).length > 6);
+  const names = lacking.map((status) => status.node).join(', ');
+  text(byId('traffic-gaps'), names ? `; the earlier part lacks ${names} (down or started since)` : '');
 }
 
 let drawing = false;
@@ -122,6 +156,18 @@ const charts = [
   }),
 ];
 
+const nodeCharts = {
+  cpu: new LineChart(byId('chart-cpu'), { title: 'CPU, 100 % is one core', samples, format: cpu, tick: (cores) => `${short(Number((100 * cores).toPrecision(3)))} %`, series: [] }),
+  memory: new LineChart(byId('chart-memory'), { title: 'Resident memory, MiB', samples, format: (mib) => bytes(mib * MIB), tick: short, series: [] }),
+};
+
+function drawCharts(nodes) {
+  for (const [what, chart] of Object.entries(nodeCharts)) {
+    chart.setSeries(nodes.map((node, i) => ({ id: `${what} ${node.id}`, label: node.id, colour: `node-${i % NODE_COLOURS}`, unfilled: true })));
+  }
+  [...charts, ...Object.values(nodeCharts)].forEach((chart) => chart.draw());
+}
+
 // ---- rendering ---------------------------------------------------------------------------------------------------------
 
 function show() {
@@ -134,15 +180,16 @@ function show() {
   showTiles(nodes, partitions);
   showAttention(nodes, partitions);
   map.show({ nodes, partitions, tables: topology?.tables ?? [], orchestrator: topology?.orchestrator_node, loads });
-  charts.forEach((chart) => chart.draw());
+  drawCharts(nodes);
   showNodes(tables.nodes, listed, loads);
   showTables(tables.tables, topology?.tables ?? [], feeds.info.data, partitions);
+  text(byId('cluster-version'), topology?.cluster_version ? `cluster version ${topology.cluster_version}` : '');
   keys.offer(topology?.tables ?? []);
   if (feeds.migrations.data) {
     showMigrations(feeds.migrations.data);
   }
   if (feeds.slowLog.data) {
-    showSlowLog(tables.slowLog, feeds.slowLog.data);
+    slowLog.show(feeds.slowLog.data);
   }
   showProblems();
 }
@@ -185,6 +232,7 @@ function loadsByNode() {
         diskBytes: number(status.disk_bytes),
         diskFreeBytes: number(status.disk_free_bytes),
         uptimeMillis: number(status.uptime_millis),
+        process: status.process,
       });
     }
   }
@@ -209,17 +257,31 @@ function showTiles(nodes, partitions) {
     { name: 'Write p99', value: latency(traffic?.write_p99_millis) },
     { name: 'Max lag', value: partitions.length > 0 ? count(lag) : '–' },
     { name: 'Stored', value: size === undefined ? '–' : bytes(size) },
+    lastBackupTile(feeds.info.data),
   ];
   const make = (tile) => el('div', { class: 'tile', 'data-tile': tile.name }, el('span', { class: 'quiet' }, tile.name), el('b'));
   follow(byId('tiles'), tiles, (tile) => tile.name, make, (element, tile) => {
     text(element.lastChild, tile.value);
     attribute(element, 'data-bad', Boolean(tile.bad));
+    attribute(element, 'title', tile.title);
   });
+}
+
+function lastBackupTile(info) {
+  const backup = info?.last_backup;
+  if (!backup) {
+    return { name: 'Last backup', value: info ? 'none' : '–' };
+  }
+  const age = number(info.wall_time_millis) - number(backup.started_millis);
+  const title = `number ${backup.number} in ${backup.location}, begun ${new Date(number(backup.started_millis)).toLocaleString('en-GB')}`;
+  return { name: 'Last backup', value: `${span(age).split(' ', 2).join(' ')} ago`, bad: age > MAX_BACKUP_AGE_MILLIS, title };
 }
 
 function showAttention(nodes, partitions) {
   const since = (node) => (downSince.has(node) ? ` since ${new Date(downSince.get(node)).toLocaleTimeString('en-GB')}` : '');
   const found = nodes.length > 0 ? attention(nodes, partitions, feeds.topology.data, since, minorityWarning()) : [];
+  found.push(...expiringCertificates(feeds.info.data));
+  found.sort((a, b) => (a.kind === b.kind ? 0 : a.kind === 'bad' ? -1 : 1));
   const make = () => el('li');
   follow(byId('attention'), found, (one) => one.key, make, (element, one) => {
     attribute(element, 'data-kind', one.kind);

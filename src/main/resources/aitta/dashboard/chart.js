@@ -4,11 +4,11 @@ import { attribute, el, svg, text } from './dom.js';
 
 const HEIGHT = 172;
 const MARGIN = { top: 8, right: 10, bottom: 22, left: 52 };
-const LONGEST_MILLIS = 5 * 60_000;
+const LONGEST_MILLIS = 15 * 60_000;
 const SHORTEST_MILLIS = 60_000;
-const MAX_SAMPLES = 700;
+const MAX_SAMPLES = 1200;
 /** Samples further apart than this are drawn with a gap between them. */
-const GAP_MILLIS = 12_000;
+export const GAP_MILLIS = 12_000;
 
 /** The recent samples, bounded by the chart's time window. */
 export class Samples {
@@ -24,19 +24,24 @@ export class Samples {
       this.list.shift();
     }
   }
+
+  /** Replaces what is known about the time after `since` by `[{at, values}]`, the oldest first. */
+  backfill(since, samples) {
+    this.list = this.list.filter((one) => one.at <= since);
+    samples.filter((one) => one.at > since).forEach((one) => this.add(one.at, one.values));
+  }
 }
+
+const colourOf = (series) => series.colour ?? series.id;
 
 export class LineChart {
   /**
-   * @param series `[{id, label, dashed?}]`; the id is also the class that colours the line
+   * @param series see `setSeries`
    * @param format of values; @param tick of the axis labels
    */
   constructor(place, { title, series, format, tick, samples }) {
-    Object.assign(this, { series, format, tick, samples, chosen: null });
-    this.values = series.map(() => el('b', { class: 'value' }));
-    const keys = series.map((one, i) =>
-      el('li', { class: one.id }, el('span', { class: one.dashed ? 'stroke dashed' : 'stroke' }), one.label, ' ', this.values[i]),
-    );
+    Object.assign(this, { format, tick, samples, chosen: null });
+    this.legend = el('ul', { class: 'legend' });
     this.when = el('span', { class: 'quiet when' }, 'now');
     this.drawing = svg('svg', { height: HEIGHT, 'aria-hidden': 'true' });
     this.grid = svg('g', { class: 'grid' });
@@ -45,11 +50,25 @@ export class LineChart {
     this.drawing.append(this.grid, this.lines, this.hair);
     this.plot = el('div', { class: 'plot', tabindex: 0, role: 'group', 'aria-label': `${title}. Use the left and right arrow keys to read the values.` }, this.drawing);
     this.spoken = el('p', { class: 'hidden', 'aria-live': 'polite' });
-    place.append(el('h3', {}, title, this.when), el('ul', { class: 'legend' }, ...keys), this.plot, this.spoken);
-    this.paths = series.map((one) => this.lines.appendChild(svg('path', { class: one.dashed ? `${one.id} dashed` : one.id })));
-    this.areas = series.map((one) => (one.dashed ? null : this.lines.insertBefore(svg('path', { class: `${one.id} area` }), this.paths[0])));
+    place.append(el('h3', {}, title, this.when), this.legend, this.plot, this.spoken);
+    this.setSeries(series);
     this.#listen();
     new ResizeObserver(() => this.draw()).observe(this.plot);
+  }
+
+  /** @param series `[{id, label, colour?, dashed?, unfilled?}]`; the colour is a class, by default the id */
+  setSeries(series) {
+    if (JSON.stringify(series) === JSON.stringify(this.series)) {
+      return;
+    }
+    this.series = series;
+    this.values = series.map(() => el('b', { class: 'value' }));
+    this.legend.replaceChildren(
+      ...series.map((one, i) => el('li', { class: colourOf(one) }, el('span', { class: one.dashed ? 'stroke dashed' : 'stroke' }), one.label, ' ', this.values[i])),
+    );
+    this.paths = series.map((one) => svg('path', { class: one.dashed ? `${colourOf(one)} dashed` : colourOf(one) }));
+    this.areas = series.map((one) => (one.dashed || one.unfilled ? null : svg('path', { class: `${colourOf(one)} area` })));
+    this.lines.replaceChildren(...this.areas.filter(Boolean), ...this.paths);
   }
 
   #listen() {
@@ -108,7 +127,7 @@ export class LineChart {
     const x = this.#x(sample.at);
     const dots = this.series
       .filter((one) => Number.isFinite(sample.values[one.id]))
-      .map((one) => svg('circle', { class: one.id, cx: x, cy: this.#y(sample.values[one.id]), r: 3.5 }));
+      .map((one) => svg('circle', { class: colourOf(one), cx: x, cy: this.#y(sample.values[one.id]), r: 3.5 }));
     this.hair.replaceChildren(svg('line', { x1: x, x2: x, y1: MARGIN.top, y2: HEIGHT - MARGIN.bottom }), ...dots);
   }
 
@@ -130,7 +149,7 @@ export class LineChart {
     const seen = list.length > 0 ? this.to - list[0].at : 0;
     this.from = this.to - Math.min(LONGEST_MILLIS, Math.max(SHORTEST_MILLIS, seen));
     const shown = list.filter((one) => one.at >= this.from);
-    const highest = Math.max(0, ...shown.flatMap((one) => this.series.map((s) => one.values[s.id] ?? 0)));
+    const highest = shown.reduce((most, one) => Math.max(most, ...this.series.map((s) => one.values[s.id] ?? 0)), 0);
     const step = niceStep(highest);
     this.top = Math.max(step, Math.ceil(highest / step) * step);
     this.#drawGrid(step);
@@ -153,8 +172,9 @@ export class LineChart {
       marks.push(svg('text', { x: MARGIN.left - 8, y: y + 4, 'text-anchor': 'end' }, this.tick(value)));
     }
     const span = this.to - this.from;
-    const minutes = span > 2.5 * 60_000;
-    for (let ago = 0; ago <= span; ago += minutes ? 60_000 : 20_000) {
+    const every = [20_000, 60_000, 120_000].find((millis) => span / millis <= 5) ?? 300_000;
+    const minutes = every >= 60_000;
+    for (let ago = 0; ago <= span; ago += every) {
       const label = ago === 0 ? 'now' : minutes ? `−${ago / 60_000} min` : `−${ago / 1000} s`;
       marks.push(svg('text', { x: this.#x(this.to - ago), y: HEIGHT - 5, 'text-anchor': ago === 0 ? 'end' : 'middle' }, label));
     }

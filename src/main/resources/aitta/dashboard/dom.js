@@ -77,7 +77,8 @@ export function follow(parent, items, keyOf, make, update) {
 
 /**
  * A table that follows a list. A column: `{label, of(item) -> string | Node, number?, wide?}`; on a narrow screen each row is
- * shown as a card, its cells under their labels.
+ * shown as a card, its cells under their labels. With `make(item) -> Node` instead of `of`, a cell is filled only once, so that a
+ * button in it keeps the focus.
  */
 export class ListTable {
   constructor(table, columns, { caption, keyOf, empty }) {
@@ -98,21 +99,22 @@ export class ListTable {
       this.body,
       items,
       this.keyOf,
-      () => el('tr', {}, ...this.columns.map((column) => cell(column))),
+      (item) => el('tr', {}, ...this.columns.map((column) => cell(column, column.make?.(item)))),
       (row, item) => {
-        this.columns.forEach((column, i) => put(row.children[i], column.of(item)));
+        this.columns.forEach((column, i) => column.of && put(row.children[i], column.of(item)));
         decorate(row, item);
       },
     );
   }
 }
 
-function cell(column) {
-  return el(column.head ? 'th' : 'td', {
+function cell(column, content) {
+  const attributes = {
     scope: column.head ? 'row' : null,
     class: [column.number && 'number', column.wide && 'wide'].filter(Boolean).join(' ') || null,
     'data-label': column.label,
-  });
+  };
+  return el(column.head ? 'th' : 'td', attributes, content);
 }
 
 function put(place, content) {

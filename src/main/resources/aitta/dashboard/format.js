@@ -22,6 +22,9 @@ export function short(value) {
 
 export const rate = (value) => `${short(value)}/s`;
 
+/** CPU time per second: one busy core is 100 %. */
+export const cpu = (cores) => `${count(100 * number(cores))} %`;
+
 export function bytes(value) {
   let n = number(value);
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];

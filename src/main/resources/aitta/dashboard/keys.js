@@ -2,6 +2,7 @@
 
 import { ask, ApiError } from './api.js';
 import { attribute, byId, el, follow, ListTable, notice } from './dom.js';
+import { ElementPages } from './elements.js';
 import { bytes, count, span, visible } from './format.js';
 import { facts } from './map.js';
 
@@ -10,7 +11,7 @@ const PAGE = 50;
 const MAX_KEYS = 1000;
 
 const isString = (one) => one.type === 'string';
-const shown = (one, separator) => (isString(one) ? [one.value] : (one.elements ?? [])).map((text) => visible(text)).join(separator);
+const shown = (one) => (isString(one) ? [one.value] : (one.elements ?? [])).map((text) => visible(text)).join(', ');
 const isPartial = (one) => one.fields > (one.elements ?? []).length;
 const length = (one) => `${count(one.fields)} ${Number(one.fields) === 1 ? 'element' : 'elements'}`;
 
@@ -24,7 +25,7 @@ export class KeyBrowser {
       byId('keys-list'),
       [
         { label: 'Key', head: true, wide: true, of: (one) => this.#button(one) },
-        { label: 'Value', wide: true, of: (one) => el('code', { class: 'cut' }, shown(one, ', ') + (one.shortened || isPartial(one) ? '…' : '')) },
+        { label: 'Value', wide: true, of: (one) => el('code', { class: 'cut' }, shown(one) + (one.shortened || isPartial(one) ? '…' : '')) },
         { label: 'Type', of: (one) => one.type },
         { label: 'Size', number: true, of: (one) => (isString(one) ? bytes(one.value_size) : length(one)) },
         { label: 'Expires', number: true, of: (one) => (one.remaining_millis === undefined ? 'never' : `in ${span(one.remaining_millis)}`) },
@@ -103,9 +104,11 @@ export class KeyBrowser {
         ['Size', isString(one) ? `${count(one.value_size)} bytes` : length(one)],
         ['Expires', one.remaining_millis === undefined ? 'never' : `in ${span(one.remaining_millis)}`],
       ]),
-      el('h3', {}, isPartial(one) ? 'First elements' : 'Value'),
-      el('pre', {}, shown(one, '\n')),
+      el('h3', {}, isString(one) ? 'Value' : 'Elements'),
+      isString(one) ? el('pre', {}, shown(one)) : new ElementPages(this.query.table, one, (failure) => this.told?.(failure)).element,
       ...cut,
     );
+    // On a narrow screen, the details are below the list.
+    this.detail.scrollIntoView({ block: 'nearest', behavior: 'instant' });
   }
 }

@@ -1,8 +1,8 @@
 // The cluster map: a card for each node, a cell for each replica, and a details panel for the hovered item.
 
 import { attribute, el, follow, text } from './dom.js';
-import { bytes, count, plural, rate, span, words } from './format.js';
-import { flagOf, httpEndpointOf, isLive, nameOf, slotsOf } from './model.js';
+import { bytes, count, cpu, plural, rate, span, words } from './format.js';
+import { flagOf, httpEndpointOf, isLive, nameOf, replicasOf, slotsOf } from './model.js';
 
 /** More cells than this help nobody, and slow the page down. */
 const MAX_CELLS = 6000;
@@ -175,6 +175,7 @@ export class ClusterMap {
       el('h3', {}, `Node ${node.id}`),
       facts([
         ['State', words(node.state) + (node.lost ? ', permanently lost' : '')],
+        ['Version', node.release],
         ['Zone', node.zone],
         ['Weight', node.weight],
         ['Orchestrator', this.view.orchestrator === node.id ? 'runs here' : null],
@@ -184,6 +185,9 @@ export class ClusterMap {
         ['HTTP', http ? el('a', { href: `${location.protocol}//${http}/` }, http) : null],
         ['Holds', `${count(node.primaries)} primary, ${count(node.secondaries)} secondary, ${count(node.learners)} learner`],
         ['Replaced by', node.replaced_by],
+        ['CPU', load?.process ? `${cpu(load.process.cpu_cores)}, ${plural(load.process.available_cores, 'core')}` : null],
+        ['Memory', load?.process?.resident_bytes > 0 ? `${bytes(load.process.resident_bytes)} of ${bytes(load.process.memory_limit_bytes)}` : null],
+        ['Heap', load?.process ? `${bytes(load.process.heap_used_bytes)} of ${bytes(load.process.heap_max_bytes)}` : null],
         ['Store', load?.storeBytes !== undefined ? bytes(load.storeBytes) : null],
         ['Binlogs', load?.journalBytes !== undefined ? bytes(load.journalBytes) : null],
         ['Up for', load?.uptimeMillis ? span(load.uptimeMillis) : null],
@@ -223,8 +227,6 @@ export class ClusterMap {
     ];
   }
 }
-
-const replicasOf = (node) => (node.primaries ?? 0) + (node.secondaries ?? 0) + (node.learners ?? 0);
 
 const subjectOf = (element) => element.closest?.('[data-subject]')?.dataset.subject ?? null;
 

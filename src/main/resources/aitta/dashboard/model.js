@@ -1,6 +1,6 @@
 // What the page shows, put together from the API's responses.
 
-import { number, words } from './format.js';
+import { number, span, words } from './format.js';
 
 /** Log entries by which a replica may be behind without being shown as lagging: those that are normally in flight. */
 export const LAG_WORTH_TELLING = 1000;
@@ -17,6 +17,8 @@ export function httpEndpointOf(node, nodes) {
   const isInside = nodes.some((one) => one.http_endpoint === location.host && one.external?.http_endpoint !== location.host);
   return (!isInside && node.external?.http_endpoint) || node.http_endpoint;
 }
+
+export const replicasOf = (node) => (node.primaries ?? 0) + (node.secondaries ?? 0) + (node.learners ?? 0);
 
 export const nameOf = (partition) => `${partition.table}/${partition.partition}`;
 
@@ -76,7 +78,7 @@ export function liveVoters(partition, nodes) {
   return partition.replicas.filter((replica) => replica.role !== 'ROLE_LEARNER' && isLive(nodes.get(replica.node) ?? {})).length;
 }
 
-/** The alerts to show: `[{kind: bad | warn, key, text}]`, most severe first. */
+/** The alerts to show: `[{kind: bad | warn, key, text}]`. */
 export function attention(nodes, partitions, topology, since, minorityWarning) {
   if (minorityWarning) {
     // This node may be cut off, and then everything else that it could report is wrong.
@@ -117,7 +119,26 @@ export function attention(nodes, partitions, topology, since, minorityWarning) {
   if (topology?.balancing_paused) {
     tell('warn', 'balancing', 'balancing is paused');
   }
-  return found.sort((a, b) => (a.kind === b.kind ? 0 : a.kind === 'bad' ? -1 : 1));
+  const releases = [...new Set(nodes.map((node) => node.release).filter(Boolean))];
+  if (releases.length > 1) {
+    tell('warn', 'upgrade', `the nodes run different versions: ${releases.join(', ')}`);
+  } else if (topology?.cluster_version && nodes.every((node) => node.max_cluster_version > topology.cluster_version)) {
+    tell('warn', 'upgrade', 'the upgrade has not been finalized: see “aitta upgrade status”');
+  }
+  return found;
+}
+
+/** Alerts as above, one for each file of a node. */
+export function expiringCertificates(info) {
+  const found = new Map();
+  for (const { node, certificates = [] } of info?.nodes ?? []) {
+    for (const { file, not_after_millis: until } of certificates.filter((one) => one.renewal_due)) {
+      const left = number(until) - number(info.wall_time_millis);
+      const key = `certificate ${node} ${file}`;
+      found.set(key, { kind: left < 0 ? 'bad' : 'warn', key, text: `the certificate ${file} of ${node} ${left < 0 ? 'has expired' : `expires in ${span(left)}`}` });
+    }
+  }
+  return [...found.values()];
 }
 
 function some(partitions) {

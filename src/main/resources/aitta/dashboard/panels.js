@@ -1,8 +1,8 @@
 // The panels that are lists: nodes, tables, migrations, the slow log.
 
 import { attribute, byId, el, follow, ListTable, text } from './dom.js';
-import { bytes, clock, count, latency, millis, number, plural, rate, roundMillis, span, visible, words } from './format.js';
-import { isLive, isSplitting, maxLag, nameOf, slotsOf } from './model.js';
+import { bytes, clock, count, cpu, latency, millis, number, plural, rate, roundMillis, span, visible, words } from './format.js';
+import { isLive, isSplitting, maxLag, nameOf, replicasOf, slotsOf } from './model.js';
 
 const UNKNOWN = '–';
 
@@ -12,15 +12,22 @@ const stateChip = (state) => el('span', { class: 'state', 'data-state': state },
 
 // ---- nodes -------------------------------------------------------------------------------------------------------------
 
-/** A labeled usage bar. */
-function usage(used, whole) {
-  const percent = Math.round((100 * used) / whole);
-  return el(
-    'span',
-    { class: 'usage' },
-    el('meter', { min: 0, max: 100, high: 85, low: 70, optimum: 0, value: percent, 'aria-label': 'disk used' }),
-    ` ${percent} % of ${bytes(whole)}`,
-  );
+/** A usage bar, with a text beside it. */
+function usage(label, used, whole, said) {
+  if (!(used > 0 && whole > 0)) {
+    return UNKNOWN;
+  }
+  const meter = el('meter', { min: 0, max: 100, high: 85, low: 70, optimum: 0, value: Math.round((100 * used) / whole), 'aria-label': label });
+  return el('span', { class: 'usage', title: `${bytes(used)} of ${bytes(whole)}` }, meter, ` ${said}`);
+}
+
+const memory = (process) => usage('memory used', process?.resident_bytes, process?.memory_limit_bytes, bytes(process?.resident_bytes));
+
+const disk = ({ diskBytes, diskFreeBytes }) => usage('disk used', diskBytes - diskFreeBytes, diskBytes, `${bytes(diskFreeBytes)} free`);
+
+function state(node) {
+  const fault = node.fault ? el('span', { class: 'state', 'data-fault': true, title: node.fault_message }, node.fault.replaceAll('_', ' ')) : null;
+  return el('span', { class: 'usage' }, stateChip(node.state), fault);
 }
 
 export function nodesTable() {
@@ -28,19 +35,19 @@ export function nodesTable() {
     byId('nodes-table'),
     [
       { label: 'Node', head: true, of: ({ node }) => node.id },
-      { label: 'State', of: ({ node }) => stateChip(node.state) },
-      { label: 'Fault', of: ({ node }) => (node.fault ? el('span', { title: node.fault_message }, node.fault.replaceAll('_', ' ')) : UNKNOWN) },
+      { label: 'State', of: ({ node }) => state(node) },
+      { label: 'Version', of: ({ node }) => node.release || UNKNOWN },
       { label: 'Zone', of: ({ node }) => node.zone || UNKNOWN },
-      { label: 'Primary', number: true, of: ({ node }) => count(node.primaries) },
-      { label: 'Secondary', number: true, of: ({ node }) => count(node.secondaries) },
-      { label: 'Learner', number: true, of: ({ node }) => count(node.learners) },
+      { label: 'Primaries', number: true, of: ({ node }) => `${count(node.primaries)} of ${count(replicasOf(node))}` },
       { label: 'Reads', number: true, of: ({ load }) => known(load?.reads, rate) },
       { label: 'Writes', number: true, of: ({ load }) => known(load?.writes, rate) },
       { label: 'Write p99', number: true, of: ({ load }) => latency(load?.writeP99) },
       { label: 'Lag', number: true, of: ({ load }) => known(load?.maxLag, count) },
+      { label: 'CPU', number: true, of: ({ load }) => known(load?.process?.cpu_cores, cpu) },
+      { label: 'Memory', of: ({ load }) => memory(load?.process) },
       { label: 'Store', number: true, of: ({ load }) => known(load?.storeBytes, bytes) },
       { label: 'Binlogs', number: true, of: ({ load }) => known(load?.journalBytes, bytes) },
-      { label: 'Disk', of: ({ load }) => (load?.diskBytes > 0 ? usage(load.diskBytes - load.diskFreeBytes, load.diskBytes) : UNKNOWN) },
+      { label: 'Disk', of: ({ load }) => known(load, disk) },
       { label: 'Up for', number: true, of: ({ load }) => known(load?.uptimeMillis, span) },
     ],
     { caption: 'Nodes', keyOf: ({ node }) => node.id, empty: 'No node is known yet.' },
@@ -158,23 +165,26 @@ function way({ from, to }) {
 
 const STAGES = ['queue', 'journal', 'replication', 'apply'];
 
-export function slowLogTable() {
+/** Of a group, this many requests are listed. */
+const LISTED = 20;
+
+function requestsTable() {
   return new ListTable(
     byId('slow-log-table'),
     [
-      { label: 'When', of: (one) => clock(one.wall_time_millis) },
-      { label: 'Operation', head: true, of: (one) => one.operation },
+      { label: 'When', head: true, of: (one) => clock(one.wall_time_millis) },
       { label: 'Took', number: true, of: (one) => millis(one.millis) },
       { label: 'Parts', wide: true, of: (one) => stages(one) },
-      { label: 'Key', wide: true, of: (one) => el('code', {}, `${one.table}${one.partition === undefined ? '' : `/${one.partition}`}  ${visible(one.key ?? '')}`) },
+      { label: 'Key', wide: true, of: (one) => el('code', {}, visible(one.key ?? '')) },
+      { label: 'Partition', number: true, of: (one) => one.partition ?? UNKNOWN },
       { label: 'Outcome', of: (one) => one.outcome },
       { label: 'Node', of: (one) => one.node },
       { label: 'Request', of: (one) => el('code', { class: 'quiet', title: one.trace_id ? `trace ${one.trace_id}` : null }, one.request_id ?? '') },
     ],
     {
-      caption: 'Slow requests, the newest first',
+      caption: 'The slowest requests of the group',
       keyOf: (one) => `${one.wall_time_millis} ${one.node} ${one.request_id} ${one.operation} ${one.millis} ${one.key}`,
-      empty: 'No request was slow.',
+      empty: 'They have left the slow log.',
     },
   );
 }
@@ -198,9 +208,64 @@ function stages(one) {
   return el('span', { class: 'stages', role: 'img', 'aria-label': said, title: said }, ...bars);
 }
 
-export function showSlowLog(table, data) {
-  const silent = data.silent_nodes?.length > 0 ? `, ${data.silent_nodes.join(', ')} did not respond` : '';
-  const hot = (data.hot_keys ?? []).map((one) => `, hot key ${visible(one.key)} in ${nameOf(one)}`).join('');
-  text(byId('slow-log-summary'), `requests over ${roundMillis(data.threshold_millis)}${silent}${hot}`);
-  table.show(data.requests ?? []);
+/** The requests by operation and table, the largest group first. In a group, the slowest request is the first. */
+function grouped(requests) {
+  const groups = new Map();
+  for (const one of [...requests].sort((a, b) => b.millis - a.millis)) {
+    const key = `${one.operation} ${one.table}`;
+    if (!groups.has(key)) {
+      groups.set(key, { key, worst: one, requests: [] });
+    }
+    groups.get(key).requests.push(one);
+  }
+  return [...groups.values()].sort((a, b) => b.requests.length - a.requests.length);
+}
+
+const timesOf = (requests) => requests.map((one) => number(one.wall_time_millis));
+
+export class SlowLog {
+  constructor() {
+    this.chosen = null;
+    this.requests = requestsTable();
+    this.groups = new ListTable(
+      byId('slow-log-groups'),
+      [
+        { label: 'Operation', head: true, make: (group) => this.#button(group) },
+        { label: 'Table', of: ({ worst }) => worst.table || UNKNOWN },
+        { label: 'Count', number: true, of: ({ requests }) => count(requests.length) },
+        { label: 'Failed', number: true, of: ({ requests }) => count(requests.filter((one) => one.outcome !== 'ok').length) },
+        { label: 'Median', number: true, of: ({ requests }) => millis(requests[Math.floor(requests.length / 2)].millis) },
+        { label: 'Worst', number: true, of: ({ worst }) => millis(worst.millis) },
+        { label: 'Parts of the worst', wide: true, of: ({ worst }) => stages(worst) },
+        { label: 'Its key', of: ({ worst }) => el('code', {}, visible(worst.key ?? '')) },
+        { label: 'Last', number: true, of: ({ requests }) => clock(Math.max(...timesOf(requests))) },
+      ],
+      { caption: 'Slow requests by operation and table', keyOf: (group) => group.key, empty: 'No request was slow.' },
+    );
+    this.groups.table.hidden = true;
+  }
+
+  #button({ key, worst }) {
+    const toggle = () => {
+      this.chosen = this.chosen === key ? null : key;
+      this.show(this.data);
+    };
+    return el('button', { type: 'button', class: 'key', 'aria-controls': 'slow-log-group', onclick: toggle }, worst.operation);
+  }
+
+  show(data) {
+    this.data = data;
+    const requests = data.requests ?? [];
+    const since = requests.length > 0 ? `: ${count(requests.length)} since ${clock(Math.min(...timesOf(requests)))}` : '';
+    const silent = data.silent_nodes?.length > 0 ? `, ${data.silent_nodes.join(', ')} did not respond` : '';
+    const hot = (data.hot_keys ?? []).map((one) => `, hot key ${visible(one.key)} in ${nameOf(one)}`).join('');
+    text(byId('slow-log-summary'), `requests over ${roundMillis(data.threshold_millis)}${since}${silent}${hot}`);
+    const groups = grouped(requests);
+    this.groups.show(groups, (row, group) => attribute(row.querySelector('button'), 'aria-expanded', String(group.key === this.chosen)));
+    byId('slow-log-group').hidden = this.chosen === null;
+    if (this.chosen !== null) {
+      text(byId('slow-log-group').firstElementChild, `The slowest of ${this.chosen.replace(' ', ' in ')}`);
+      this.requests.show(groups.find((group) => group.key === this.chosen)?.requests.slice(0, LISTED) ?? []);
+    }
+  }
 }

@@ -7,17 +7,21 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
+import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -35,7 +39,7 @@ class DashboardIT {
     private static final Duration CLIENT_LIMIT = Duration.ofSeconds(20);
     private static final Duration LOST_LIMIT = Duration.ofSeconds(15);
     /** More than the page has elements that the Tab key can reach. */
-    private static final int ENOUGH_TABS = 60;
+    private static final int ENOUGH_TABS = 100;
 
     @TempDir
     static Path dir;
@@ -151,6 +155,94 @@ class DashboardIT {
     }
 
     @Test
+    void itOpensWithHistoryAndShowsVersionsCpuMemoryAndTheLastBackup() {
+        var info = URI.create(pageOf(cluster.node(1)) + "aitta/v1/info?history=true");
+        Await.until(
+                "the nodes have a history",
+                Cluster.READY_LIMIT,
+                () -> json(info).at("/history/0/age_millis").asLong() >= 15_000);
+        long opened = System.currentTimeMillis();
+        open();
+        page.await("all('#chart-memory .value').filter((value) => value.innerText.endsWith('iB')).length === 3");
+        page.await("all('#chart-cpu .value').filter((value) => value.innerText.endsWith(' %')).length === 3");
+        assertThat(page.texts("#nodes-table [data-label='Version']"))
+                .containsOnly(cluster.topology().getNodes(0).getRelease());
+        page.await("said('#cluster-version').startsWith('cluster version ')");
+        cluster.client(CLIENT_LIMIT)
+                .admin()
+                .recordBackup(RecordBackupRequest.newBuilder()
+                        .setLocation("/backups")
+                        .setStartedMillis(opened)
+                        .build());
+        page.await("said('[data-tile=\"Last backup\"]:not([data-bad]) b').endsWith(' ago')");
+
+        page.evaluate("one('#chart-throughput .plot').focus()");
+        page.press("Home");
+        var beforeOpening = page.evaluate("Array.from({length: 1000}, (none, i) => new Date(" + opened
+                + " - 1000 * (i + 2)).toLocaleTimeString('en-GB')).includes(said('#chart-throughput .when'))");
+        assertThat(beforeOpening.asBoolean())
+                .as("the oldest sample is from before the page was opened")
+                .isTrue();
+    }
+
+    private static ObjectNode json(URI address) {
+        try {
+            return (ObjectNode) DevTools.JSON.readTree(address.toURL());
+        } catch (IOException failure) {
+            throw new UncheckedIOException(failure);
+        }
+    }
+
+    @Test
+    void theSlowLogIsGroupedByOperationAndTable() {
+        var log = DevTools.JSON.createObjectNode().put("threshold_millis", 100);
+        for (var request : List.of("get a 900", "set a 150", "set b 200", "set a 700", "set a 300")) {
+            var words = request.split(" ");
+            log.withArray("/requests")
+                    .addObject()
+                    .put("operation", words[0])
+                    .put("table", words[1])
+                    .put("millis", Integer.parseInt(words[2]))
+                    .put("outcome", "ok");
+        }
+        page.respond("/slow-log", new Page.Instead(200, log.toString()));
+        open();
+        page.await("all('#slow-log-groups tbody tr').length === 3");
+        assertThat(page.texts(
+                        "#slow-log-groups :is(.key, [data-label='Table'], [data-label='Count'], [data-label='Worst'])"))
+                .containsExactly("set", "a", "3", "700 ms", "get", "a", "1", "900 ms", "set", "b", "1", "200 ms");
+        page.evaluate("one('#slow-log-groups .key').click()");
+        assertThat(page.texts("#slow-log-table [data-label='Took']")).containsExactly("700 ms", "300 ms", "150 ms");
+    }
+
+    @Test
+    void anExpiringCertificateMixedVersionsAndAnOldBackupNeedAttention() {
+        var api = URI.create(pageOf(cluster.node(1)) + "aitta/v1/");
+        var info = json(api.resolve("info"));
+        info.withArray("/nodes/1/certificates")
+                .addObject()
+                .put("file", "/etc/n2.crt")
+                .put("renewal_due", true)
+                .put(
+                        "not_after_millis",
+                        info.get("wall_time_millis").asLong()
+                                + Duration.ofHours(50).toMillis());
+        info.putObject("last_backup")
+                .put(
+                        "started_millis",
+                        info.get("wall_time_millis").asLong()
+                                - Duration.ofDays(3).toMillis());
+        var nodes = json(api.resolve("nodes"));
+        ((ObjectNode) nodes.at("/nodes/2")).put("release", "9.9.9");
+        page.respond("/info", new Page.Instead(200, info.toString()));
+        page.respond("/nodes", new Page.Instead(200, nodes.toString()));
+        open();
+        page.await("said('#attention').includes('the certificate /etc/n2.crt of n2 expires in 2 d 2 h')");
+        page.await("/different versions: .*9.9.9/.test(said('#attention'))");
+        assertThat(page.text("[data-tile='Last backup'][data-bad] b")).isEqualTo("3 d ago");
+    }
+
+    @Test
     void aKeyThatLooksLikeMarkupIsShownAsTheTextItIs() {
         var table = stage.ownTable();
         var nasty = "<img src=x onerror=\"alert('key')\">";
@@ -182,6 +274,48 @@ class DashboardIT {
                     Duration.ofSeconds(2), () -> page.texts("#keys-list td").contains("list"));
         });
         assertThat(page.texts("#keys-list td")).contains("<b>, 2, 3, 4, 5…", "6 elements");
+    }
+
+    @Test
+    void aCollectionIsATableWithPages() {
+        var table = stage.ownTable();
+        var client = cluster.client(CLIENT_LIMIT).table(table);
+        var scores = new ArrayList<>(List.of("ZADD", "zset"));
+        IntStream.range(0, 120).forEach(i -> scores.addAll(List.of(i + ".5", "m" + i)));
+        client.execute(scores.toArray(String[]::new)).await();
+        client.execute("HSET", "hash", "<b>", "x".repeat(1 << 20)).await();
+        client.execute("RPUSH", "list", "\0", "").await();
+        client.execute("SADD", "set", "m").await();
+        client.execute("XADD", "stream", "1-1", "field", "value").await();
+        open();
+        Await.until("the nearest replicas have the keys", () -> {
+            look(table, "");
+            return Await.isSo(
+                    Duration.ofSeconds(2), () -> page.texts("#keys-list .key").size() == 5);
+        });
+
+        assertThat(cellsOf("hash")).containsExactly("<b>", "x".repeat(256) + "… (1.0 MiB)", "never");
+        assertThat(cellsOf("list")).containsExactly("0", "\\x00", "1", "(empty)");
+        assertThat(cellsOf("set")).containsExactly("m");
+        assertThat(cellsOf("stream")).containsExactly("1-1", "fieldvalue");
+        assertThat(cellsOf("zset")).hasSize(3 * 50).startsWith("0", "m0", "0.5");
+        turnPage("next", "51–100 of 120");
+        turnPage("next", "101–120 of 120");
+        assertThat(page.texts("#elements-table td")).endsWith("119", "m119", "119.5");
+        assertThat(page.evaluate("one('#elements-next').disabled").asBoolean()).isTrue();
+        turnPage("previous", "51–100 of 120");
+        assertThat(page.texts("#elements-table td")).startsWith("50", "m50", "50.5");
+    }
+
+    private List<String> cellsOf(String key) {
+        page.evaluate("all('#keys-list .key').find((key) => key.textContent === '" + key + "').click()");
+        page.await("all('#elements-table td').length > 0");
+        return page.texts("#elements-table td");
+    }
+
+    private void turnPage(String button, String range) {
+        page.evaluate("one('#elements-" + button + "').click()");
+        page.await("said('#elements-range') === '" + range + "'");
     }
 
     private void look(String table, String prefix) {

@@ -64,6 +64,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                     .setClusterVersion(topology.knownClusterVersion())
                     .setWallTimeMillis(System.currentTimeMillis())
                     .setTraffic(report.traffic());
+            topology.lastBackup().ifPresent(response::setLastBackup);
             MinorityView.of(
                             topology,
                             node -> reports.node(node).isPresent()

@@ -41,6 +41,7 @@ public final class DashboardRoutes {
             "api.js",
             "chart.js",
             "dom.js",
+            "elements.js",
             "format.js",
             "keys.js",
             "map.js",

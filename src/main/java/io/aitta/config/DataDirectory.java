@@ -37,8 +37,8 @@ public final class DataDirectory implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final Path path;
-    private final NodeIdentity identity;
     private final FileChannel lockFile;
+    private volatile NodeIdentity identity;
 
     private DataDirectory(Path path, NodeIdentity identity, FileChannel lockFile) {
         this.path = path;
@@ -79,6 +79,11 @@ public final class DataDirectory implements AutoCloseable {
 
     public NodeIdentity identity() {
         return identity;
+    }
+
+    /** Keeps the node id, but makes this another directory in the eyes of the cluster. Returns when that is durable. */
+    public void renewIncarnation() throws IOException {
+        identity = create(path, identity.nodeId());
     }
 
     /** Releases the lock. */

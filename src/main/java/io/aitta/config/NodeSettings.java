@@ -24,6 +24,7 @@ import java.util.regex.Pattern;
  * @param seeds HOST:PORT of cluster ports; empty: this node bootstraps a cluster, or waits to be joined
  * @param relocated whether the node may start at a new address without a node that it remembers among its seeds
  * @param waitForPeers how long a restarted minority waits for nodes that may be running
+ * @param rejoinIfRemoved whether a removed node sets its data aside and joins as a new one, instead of exiting
  * @param zone the node's location; the replicas of a partition are spread over zones
  * @param weight the node's share of the replicas, compared with other nodes; 0 for none
  */
@@ -37,6 +38,7 @@ public record NodeSettings(
         List<String> seeds,
         boolean relocated,
         Duration waitForPeers,
+        boolean rejoinIfRemoved,
         String zone,
         int weight) {
     private static final Pattern ZONE = Pattern.compile("[A-Za-z0-9._-]{1,64}");
@@ -52,6 +54,7 @@ public record NodeSettings(
                 seeds(section),
                 section.flag("relocated"),
                 section.duration("wait-for-peers", Duration.ofSeconds(1), Duration.ofHours(1)),
+                section.flag("rejoin-if-removed"),
                 zone(section),
                 section.integer("weight", 0, NodeInfo.MAX_WEIGHT));
     }

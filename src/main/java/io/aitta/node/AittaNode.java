@@ -105,10 +105,15 @@ public final class AittaNode implements AutoCloseable {
             if (end instanceof Lifecycle.End.Rejected rejected) {
                 throw new IllegalStateException(rejected.message());
             }
-            if (isStopRequested || !(end instanceof Lifecycle.End.Restart restart)) {
+            if (isStopRequested || end instanceof Lifecycle.End.Stopped) {
                 return;
             }
-            log.warn("This node starts again, because {}", restart.why());
+            if (end instanceof Lifecycle.End.Restart restart) {
+                log.warn("This node starts again, because {}", restart.why());
+            } else {
+                log.warn("This node was removed from the cluster. It sets its data aside, and joins as a new node");
+                NodeStorage.reset(directory);
+            }
             node = Node.start(settings, directory);
             if (isStopRequested) {
                 // The stop request may have gone to the previous instance.

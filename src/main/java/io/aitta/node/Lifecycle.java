@@ -30,6 +30,9 @@ final class Lifecycle implements AutoCloseable {
         /** The node must restart, and can then continue. */
         record Restart(String why) implements End {}
 
+        /** The cluster has removed this data directory for good. The node continues as a new one, with the same id. */
+        record Removed() implements End {}
+
         /** The cluster does not accept this node. */
         record Rejected(String message) implements End {}
     }

@@ -78,6 +78,7 @@ import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.partition.transport.PeerConnections;
 import io.aitta.partition.watch.ChangeTails;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.BindAddressValidator;
 import io.aitta.security.Security;
 import io.aitta.storage.journal.Journal;
@@ -577,7 +578,13 @@ final class Node implements AutoCloseable {
                             host.tell(ReplicaHost.Review.INSTANCE);
                         },
                         this::onRejoining,
-                        (reason, message) -> lifecycle.leave(new End.Rejected(message)))));
+                        this::onRejected)));
+    }
+
+    private void onRejected(String reason, String message) {
+        boolean rejoins = reason.equals(ErrorReason.NODE_REMOVED.name())
+                && settings.node().rejoinIfRemoved();
+        lifecycle.leave(rejoins ? new End.Removed() : new End.Rejected(message));
     }
 
     private void onRejoining(Optional<String> obstacle) {

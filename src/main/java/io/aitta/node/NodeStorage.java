@@ -26,7 +26,9 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,7 +44,7 @@ final class NodeStorage implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeStorage.class);
 
     /** Files are set aside in a subdirectory, because their directory may be a mount point, which cannot be renamed. */
-    private static final String SET_ASIDE_PREFIX = "corrupt-";
+    private static final String SET_ASIDE_PREFIX = "discarded-";
 
     private final Settings settings;
     private final NodeId self;
@@ -174,6 +176,20 @@ final class NodeStorage implements AutoCloseable {
 
     // ---- setting aside ------------------------------------------------------------------------------------------
 
+    /**
+     * Makes the directory of a removed node that of a new node with the same id; {@link #open} then sets its data aside.
+     * The identity changes last, so after a crash the cluster rejects the node again, and this is repeated.
+     */
+    static void reset(DataDirectory directory) {
+        try {
+            new Rebuild(Instant.now(), Map.of()).savePending(directory.path());
+            new ClusterFile(directory.path()).forgetCluster();
+            directory.renewIncarnation();
+        } catch (IOException e) {
+            throw new UncheckedIOException("data directory " + directory.path() + " cannot be reset: " + e, e);
+        }
+    }
+
     /** Each step is safe to repeat after a crash, and no new files are created until the last step is done. */
     private void setAside(Rebuild rebuild) {
         String name = SET_ASIDE_PREFIX + rebuild.decidedAt().getEpochSecond();
@@ -189,10 +205,10 @@ final class NodeStorage implements AutoCloseable {
             }
             Rebuild.markApplied(dataDir);
         } catch (IOException e) {
-            throw new UncheckedIOException("the corrupt files in " + dataDir + " cannot be set aside: " + e, e);
+            throw new UncheckedIOException("the old files in " + dataDir + " cannot be set aside: " + e, e);
         }
         LOG.warn(
-                "The corrupt data was set aside in {} and next to the journal. {} replicas are rebuilt from their peers",
+                "The old data was set aside in {} and next to the journal. {} replicas are rebuilt from their peers",
                 storeDir.resolve(name),
                 rebuild.terms().size());
     }
@@ -216,7 +232,7 @@ final class NodeStorage implements AutoCloseable {
             for (Path directory : list(parent, Files::isDirectory)) {
                 String name = directory.getFileName().toString();
                 if (name.matches(SET_ASIDE_PREFIX + "\\d+") && isToDelete.test(name)) {
-                    LOG.warn("Deleting the corrupt data in {} to free its space", directory);
+                    LOG.warn("Deleting the discarded data in {} to free its space", directory);
                     Directories.delete(directory);
                 }
             }

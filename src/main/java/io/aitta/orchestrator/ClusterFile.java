@@ -77,6 +77,13 @@ public final class ClusterFile {
         replace(clusterFile, encode(cluster).toByteArray());
     }
 
+    /** Deletes the cluster and the cached topology, and returns when that is durable. Only for a removed node. */
+    public synchronized void forgetCluster() throws IOException {
+        Files.deleteIfExists(topologyFile);
+        Files.deleteIfExists(clusterFile);
+        DurableFile.syncDirectory(clusterFile.getParent());
+    }
+
     /** The last cached topology; empty if there is none or it is corrupt. It only speeds up startup. */
     public synchronized Optional<Topology> cachedTopology() {
         try {

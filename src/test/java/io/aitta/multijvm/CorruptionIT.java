@@ -207,7 +207,7 @@ class CorruptionIT {
         return Stream.of("store", "journal")
                 .flatMap(directory ->
                         Stream.of(node.dataDir().resolve(directory).toFile().list()))
-                .filter(name -> name.startsWith("corrupt-"))
+                .filter(name -> name.startsWith("discarded-"))
                 .toList();
     }
 

@@ -2,10 +2,13 @@ package io.aitta.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.contentOf;
 
+import io.aitta.Await;
 import io.aitta.client.AittaClient;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.proto.v1.ListNodesRequest;
+import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.security.Tokens;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -87,6 +90,36 @@ class AittaNodeTest {
         assertThat(directories).noneMatch(Files::exists);
     }
 
+    @Test
+    @Tag("slow")
+    void aRemovedNodeExitsUnlessItMayRejoinAsANewOne() throws Exception {
+        try (var first = start(AittaNode.builder().set("aitta.meta.replicas", 1).set("aitta.table.default-replicas", 1))
+                        .awaitReady(TIMEOUT);
+                var client = clientOf(first)) {
+            client.table("default").set("greeting", "hello").await();
+            var second = AittaNode.builder()
+                    .dataDir(dir)
+                    .set("aitta.node.id", "second")
+                    .set("aitta.node.weight", 0)
+                    .seeds(first.clusterAddress());
+            start(second).awaitReady(TIMEOUT).close();
+            client.admin()
+                    .removeNode(RemoveNodeRequest.newBuilder().setNode("second").build());
+            String identity = identity();
+
+            assertThatThrownBy(start(second)::awaitStop).hasMessageContaining("was removed from the cluster");
+            assertThat(identity()).isEqualTo(identity);
+
+            try (var again = start(second.set("aitta.node.rejoin-if-removed", "on"))) {
+                Await.until("it has a new identity", TIMEOUT, () -> !identity().equals(identity));
+                try (var through = clientOf(again.awaitReady(TIMEOUT))) {
+                    assertThat(greeting(through)).isEqualTo("hello");
+                }
+            }
+            assertThat(dir.resolve("store")).isDirectoryRecursivelyContaining("glob:**/discarded-*/CURRENT");
+        }
+    }
+
     /** The ports are opened one after the other, so these starts fail at different stages. */
     @Test
     void aStartThatFailsNamesTheTakenPortAndReleasesEverything() throws Exception {
@@ -137,6 +170,10 @@ class AittaNodeTest {
     void aMisspeltSettingIsRejected() {
         assertThatThrownBy(() -> start(AittaNode.builder().set("aitta.grpc.prot", 1)))
                 .hasMessage("unknown key aitta.grpc.prot in the node's settings; did you mean aitta.grpc.port?");
+    }
+
+    private String identity() {
+        return contentOf(dir.resolve("node.json").toFile());
     }
 
     private AittaNode start(AittaNode.Builder builder) throws Exception {

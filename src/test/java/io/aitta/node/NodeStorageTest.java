@@ -40,11 +40,11 @@ class NodeStorageTest {
                 storage.store().replica(PARTITION);
             }
             OfflineJournal.write(dir.resolve("journal"), "n1|" + PARTITION, 1, List.of(new byte[1]));
-            var older = Files.createDirectory(dir.resolve("store/corrupt-1000"));
+            var older = Files.createDirectory(dir.resolve("store/discarded-1000"));
             var foreign = Files.createFile(dir.resolve("journal/notes.txt"));
             REBUILD.savePending(dir);
             // The crash came after the first file.
-            var aside = Files.createDirectory(dir.resolve("store/corrupt-2000"));
+            var aside = Files.createDirectory(dir.resolve("store/discarded-2000"));
             Files.move(dir.resolve("store/CURRENT"), aside.resolve("CURRENT"));
 
             try (var storage = open(directory)) {
@@ -53,14 +53,14 @@ class NodeStorageTest {
                 assertThat(Rebuild.pendingIn(dir)).isEmpty();
                 assertThat(Rebuild.lastIn(dir)).contains(REBUILD);
                 assertThat(aside).isDirectoryContaining("glob:**.sst");
-                assertThat(OfflineJournal.persistenceIds(dir.resolve("journal/corrupt-2000")))
+                assertThat(OfflineJournal.persistenceIds(dir.resolve("journal/discarded-2000")))
                         .containsExactly("n1|" + PARTITION);
                 assertThat(older).doesNotExist();
                 assertThat(foreign).exists();
 
                 storage.deleteSetAside();
                 assertThat(aside).doesNotExist();
-                assertThat(dir.resolve("journal/corrupt-2000")).doesNotExist();
+                assertThat(dir.resolve("journal/discarded-2000")).doesNotExist();
             }
         }
     }
@@ -70,7 +70,7 @@ class NodeStorageTest {
     void whatWasSetAsideIsDeletedBeforeWritesAreRejected() throws Exception {
         try (var directory = DataDirectory.open(dir, Optional.of(new NodeId("n1")));
                 var storage = open(directory)) {
-            var aside = Files.createDirectory(dir.resolve("store/corrupt-1000"));
+            var aside = Files.createDirectory(dir.resolve("store/discarded-1000"));
             new LowSpaceCompactor(storage, dir.toFile().getUsableSpace() / 4 * 3).onSpaceChecked(DiskSpace.ENOUGH);
             for (int i = 0; i < 1_000 && Files.exists(aside); i++) {
                 Thread.sleep(10);

@@ -73,7 +73,18 @@ class RememberedAddressesTest {
 
     private RememberedAddresses start(String host, int port, boolean relocated, String... seeds) {
         var settings = new NodeSettings(
-                Optional.empty(), dir, host, host, port, 0, List.of(seeds), relocated, Duration.ofMinutes(1), "z", 1);
+                Optional.empty(),
+                dir,
+                host,
+                host,
+                port,
+                0,
+                List.of(seeds),
+                relocated,
+                Duration.ofMinutes(1),
+                false,
+                "z",
+                1);
         return RememberedAddresses.load(new NodeId("n1"), settings, port, topology, new ClusterFile(dir));
     }
 

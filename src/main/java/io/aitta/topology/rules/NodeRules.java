@@ -45,7 +45,7 @@ final class NodeRules {
                     ErrorReason.NODE_REMOVED,
                     "node " + removed.getNode() + " was removed from the cluster in epoch " + removed.getRemovedEpoch()
                             + ", and its data directory is out of date. To use the node again, delete the content of that"
-                            + " directory (on Kubernetes: its PersistentVolumeClaim) and start it: it then joins as a new node");
+                            + " directory and start it: it then joins as a new node");
         }
         NodeInfo known = topology.node(node.id()).orElse(null);
         if (known == null) {

@@ -63,7 +63,6 @@
     <assertj.version>3.27.3</assertj.version>
     <bouncycastle.version>1.84</bouncycastle.version>
     <ycsb.version>0.17.0</ycsb.version>
-    <kubernetes.model.version>7.3.1</kubernetes.model.version>
     <jedis.version>7.5.3</jedis.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
     <jetcd.version>0.8.3</jetcd.version>
@@ -241,12 +240,8 @@
       <groupId>io.etcd</groupId><artifactId>jetcd-grpc</artifactId><version>${jetcd.version}</version><scope>test</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
-    <!-- The shapes of Kubernetes' objects, for the tests of deploy/. -->
+    <!-- For the tests of deploy/. -->
     <dependency><groupId>com.fasterxml.jackson.dataformat</groupId><artifactId>jackson-dataformat-yaml</artifactId><scope>test</scope></dependency>
-    <dependency><groupId>io.fabric8</groupId><artifactId>kubernetes-model-core</artifactId><version>${kubernetes.model.version}</version><scope>test</scope></dependency>
-    <dependency><groupId>io.fabric8</groupId><artifactId>kubernetes-model-apps</artifactId><version>${kubernetes.model.version}</version><scope>test</scope></dependency>
-    <dependency><groupId>io.fabric8</groupId><artifactId>kubernetes-model-networking</artifactId><version>${kubernetes.model.version}</version><scope>test</scope></dependency>
-    <dependency><groupId>io.fabric8</groupId><artifactId>kubernetes-model-policy</artifactId><version>${kubernetes.model.version}</version><scope>test</scope></dependency>
     <dependency>
       <!-- For the binding of the standard benchmark; what it brings along is older than ours. -->
       <groupId>site.ycsb</groupId>

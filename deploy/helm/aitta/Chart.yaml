@@ -4,3 +4,4 @@ description: A distributed, replicated, durable key-value store on Apache Pekko
 type: application
 version: 0.1.0
 appVersion: "0.1.0"
+kubeVersion: ">=1.27.0-0"

@@ -1,36 +1,16 @@
-# With these defaults and the release name "aitta", the chart creates the same objects as deploy/kubernetes/. A test
-# checks this. The release name is part of every node's id: at most 36 of a-z, 0-9 and '-'.
+# docs/KUBERNETES.md explains the installation. The release name is part of every node's id: at most 36 of a-z, 0-9 and '-'.
 
-# The number of nodes, at least 3. The first three pods form the cluster and are the seeds of all others. Before you
-# lower the number, remove nodes from the cluster as docs/DEPLOYMENT.md describes.
+# The number of nodes. Three survive the loss of one. Change it with Helm, not with `kubectl scale`: the chart derives the
+# seeds from it, and drains nodes before their pods are deleted.
 replicas: 3
 
 image:
   repository: aitta
-  tag: "0.1.0"
-
-# Options for the Java VM of a node.
-javaOptions: "-XX:MaxRAMPercentage=50 -XX:+ExitOnOutOfMemoryError -Dsun.net.inetaddr.ttl=5"
-
-resources:
-  # The request. There is no limit, because a node that is throttled for half a second looks dead.
-  cpu: "1"
-  # The request and the limit.
-  memory: "2Gi"
-
-storage:
-  size: "20Gi"
-  # Empty: the cluster's default class.
-  className: ""
-
-# Stores the binlog in a PostgreSQL database. This cannot be changed after the first start.
-postgres:
-  enabled: false
-  url: "jdbc:postgresql://postgres:5432/aitta"
-  port: 5432
-  user: aitta
-  # A Secret with the key "password".
-  passwordSecret: aitta-db
+  # Empty: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+# Such as [{name: my-registry}].
+imagePullSecrets: []
 
 security:
   # false: nothing is encrypted, and everyone who can reach the pods may do everything. Only for tests.
@@ -38,8 +18,109 @@ security:
   # A Secret with tls.crt, tls.key and ca.crt. The certificate must be valid for all pods, by their names in the
   # headless Service, and for the Service of clients.
   tlsSecret: aitta-tls
-  # A Secret with the token file of the nodes (tokens), and a token for commands in the pods (pod-token).
+  # A Secret with the token of the first administrator (admin-token), and a token file that has its hash (tokens).
+  # Commands in the pods and the chart's Jobs use this token.
   tokensSecret: aitta-tokens
+
+# More settings for the nodes, in the format of reference.conf. A change restarts the pods, one at a time.
+#   config: |
+#     aitta.store.block-cache = 1 GiB
+config: ""
+# More arguments for `aitta serve`.
+extraArgs: []
+# More environment variables for the nodes, such as [{name: AITTA_LOG_FORMAT, value: json}].
+extraEnv: []
+# More volumes for the nodes, for example with a quota file.
+extraVolumes: []
+extraVolumeMounts: []
+# Options for the Java VM of a node.
+javaOptions: "-XX:MaxRAMPercentage=50 -Dsun.net.inetaddr.ttl=5"
+
+# Set no CPU limit, because a node that is throttled for a second looks dead.
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+  limits: {memory: 2Gi}
+
+# Kubernetes does not allow changing these after the installation.
+storage:
+  size: 20Gi
+  # Empty: the cluster's default class.
+  className: ""
+
+# For the nodes and the Jobs.
+nodeSelector: {}
+tolerations: []
+# For the nodes only.
+affinity: {}
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+# The chart adds the labelSelector.
+topologySpreadConstraints:
+  - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule}
+  - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}
+
+networkPolicy:
+  enabled: true
+  # Who may connect to the gRPC and Redis ports, as the `from` of a NetworkPolicy. Empty: nobody.
+  clients:
+    - podSelector: {matchLabels: {aitta-client: "true"}}
+  # Who may connect to the HTTP port, such as Prometheus. Empty: nobody.
+  monitors:
+    - podSelector: {matchLabels: {aitta-monitor: "true"}}
+  # More `egress` rules for the nodes, for example to a collector of traces.
+  extraEgress: []
+
+# For the Prometheus Operator. Add Prometheus to networkPolicy.monitors too.
+serviceMonitor:
+  enabled: false
+  # A Secret with a read-only token (token).
+  tokenSecret: aitta-monitor
+  interval: 15s
+  # The labels by which your Prometheus selects ServiceMonitors.
+  labels: {}
+
+backup:
+  # s3://BUCKET/PREFIX, which no other installation writes to. Empty: no backups.
+  location: ""
+  schedule: "17 * * * *"
+  # The value of `aitta backup create --keep`.
+  keep: 48
+  # More arguments for `aitta backup create`.
+  extraArgs: []
+
+restore:
+  # s3://BUCKET/PREFIX. `helm install` restores this backup into the new cluster. Upgrades ignore it.
+  location: ""
+  # More arguments for `aitta restore`, such as [--until, "2026-11-20T10:15:00Z"].
+  extraArgs: []
+
+s3:
+  # For backup and restore: a Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, unless it is Amazon's
+  # S3, AWS_ENDPOINT_URL. Empty: they come from jobs.extraEnv, or from the role of the pod.
+  secret: aitta-s3
+
+# The pods that back up, restore and scale down.
+jobs:
+  resources:
+    requests: {cpu: 250m, memory: 256Mi}
+    limits: {memory: 1536Mi}
+  # Empty: the namespace's default.
+  serviceAccountName: ""
+  podAnnotations: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
+# Stores the binlog in a PostgreSQL database. This cannot be changed after the first start.
+postgres:
+  enabled: false
+  url: "jdbc:postgresql://postgres:5432/aitta"
+  # The port in the URL, for the NetworkPolicy.
+  port: 5432
+  user: aitta
+  # A Secret with the key "password".
+  passwordSecret: aitta-db
 
 # The domain of the Kubernetes cluster.
 clusterDomain: cluster.local

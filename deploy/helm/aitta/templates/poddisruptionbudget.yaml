@@ -2,8 +2,9 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ .Release.Name }}
-  labels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "aitta.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+    matchLabels: {{- include "aitta.nodeLabels" . | nindent 6 }}

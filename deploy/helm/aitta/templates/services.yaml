@@ -3,11 +3,12 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-nodes
-  labels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "aitta.nodeLabels" . | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+  selector: {{- include "aitta.nodeLabels" . | nindent 4 }}
   ports:
     - {name: grpc, port: 7400, targetPort: grpc}
     - {name: cluster, port: 7401, targetPort: cluster}
@@ -20,10 +21,12 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}
-  labels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "aitta.labels" . | nindent 4 }}
 spec:
   type: ClusterIP
-  selector: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+  selector: {{- include "aitta.nodeLabels" . | nindent 4 }}
   ports:
     - {name: grpc, port: 7400, targetPort: grpc}
+    - {name: http, port: 7402, targetPort: http}
     - {name: redis, port: 7403, targetPort: redis}

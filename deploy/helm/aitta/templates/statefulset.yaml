@@ -1,8 +1,14 @@
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,35}$" .Release.Name) }}
+{{- fail (printf "the release name %q is part of the nodes' ids: it must begin with a letter, and have at most 36 of a-z, 0-9 and '-'" .Release.Name) }}
+{{- end }}
+{{- $scheme := ternary "HTTPS" "HTTP" .Values.security.enabled }}
+{{- $host := printf "$(POD_NAME).%s" (include "aitta.nodesDomain" .) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
-  labels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "aitta.labels" . | nindent 4 }}
 spec:
   serviceName: {{ .Release.Name }}-nodes
   replicas: {{ .Values.replicas }}
@@ -11,69 +17,64 @@ spec:
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 10
   selector:
-    matchLabels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+    matchLabels: {{- include "aitta.nodeLabels" . | nindent 6 }}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+      labels: {{- merge (include "aitta.nodeLabels" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      annotations:
+        # Nodes read their configuration when they start, so a change must replace the pods.
+        checksum/config: {{ include "aitta.nodeConf" . | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
     spec:
       # preStop waits at most 125 s; transferring primaries, draining requests and closing files take less than 60 s.
       terminationGracePeriodSeconds: 200
-      automountServiceAccountToken: false
-      # Otherwise every Service of the namespace would set environment variables, and some would begin with AITTA_.
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      {{- include "aitta.pod" . | nindent 6 }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ . | quote }}
+      {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
-        - maxSkew: 1
-          topologyKey: topology.kubernetes.io/zone
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+        {{- $selector := dict "labelSelector" (dict "matchLabels" (include "aitta.nodeLabels" $ | fromYaml)) }}
+        {{- range . }}
+        - {{ merge (deepCopy .) $selector | toYaml | indent 10 | trim }}
+        {{- end }}
+      {{- end }}
       containers:
-        - name: aitta
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
+        - {{ include "aitta.container" . | indent 10 | trim }}
           args:
             - serve
-            - --config
-            - /etc/aitta/node.conf
-            - --data-dir
-            - /var/lib/aitta
-            - --node-id
-            - $(POD_NAME)
+            - --config=/etc/aitta/node.conf
+            - --data-dir=/var/lib/aitta
+            - --node-id=$(POD_NAME)
             # The pod's name, because a new pod has another address.
-            - --host
-            - $(POD_NAME).{{ .Release.Name }}-nodes.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}
-            - --seeds
-            - "{{ .Release.Name }}-0.{{ .Release.Name }}-nodes.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}:7401,\
-              {{ .Release.Name }}-1.{{ .Release.Name }}-nodes.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}:7401,\
-              {{ .Release.Name }}-2.{{ .Release.Name }}-nodes.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}:7401"
+            - --host={{ $host }}
+            # Also loopback, to which `kubectl port-forward` connects.
+            - --bind=0.0.0.0
+            - --seeds=$(SEEDS)
+            {{- with .Values.extraArgs }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: POD_NAMESPACE
-              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            # For `kubectl exec {{ .Release.Name }}-0 -- aitta ...`.
-            - name: AITTA_ENDPOINTS
-              value: $(POD_NAME).{{ .Release.Name }}-nodes.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}:7400
-            {{- if .Values.security.enabled }}
-            # The trusted authority and the token for commands in the pod, such as that of preStop.
-            - {name: AITTA_CA, value: /etc/aitta/ca.crt}
-            - {name: AITTA_TOKEN_FILE, value: /etc/aitta/pod-token}
-            {{- end }}
-            - name: AITTA_JAVA_OPTS
-              value: "{{ .Values.javaOptions }}"
+            - name: SEEDS
+              valueFrom: {configMapKeyRef: {name: {{ .Release.Name }}-config, key: seeds}}
+            - {name: AITTA_JAVA_OPTS, value: {{ .Values.javaOptions | quote }}}
+            {{- if .Values.postgres.enabled }}
             - name: AITTA_DB_PASSWORD
-              valueFrom: {secretKeyRef: {name: {{ .Values.postgres.passwordSecret }}, key: password, optional: true}}
+              valueFrom: {secretKeyRef: {name: {{ .Values.postgres.passwordSecret | quote }}, key: password}}
+            {{- end }}
+            # For preStop, and for `kubectl exec {{ .Release.Name }}-0 -- aitta ...`.
+            - {name: AITTA_ENDPOINTS, value: "{{ $host }}:7400"}
+            {{- include "aitta.credentials" . | nindent 12 }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - {name: grpc, containerPort: 7400}
             - {name: cluster, containerPort: 7401}
@@ -83,17 +84,18 @@ spec:
           # Kubernetes restarts a pod whose startup probe fails. That would not help a node that replays a long binlog or waits
           # for other nodes, so /startup must not be asked here. The port opens when the databases are open.
           startupProbe:
-            httpGet: {path: /alive, port: http, scheme: {{ if .Values.security.enabled }}HTTPS{{ else }}HTTP{{ end }}}
+            httpGet: {path: /alive, port: http, scheme: {{ $scheme }}}
             periodSeconds: 5
+            timeoutSeconds: 5
             failureThreshold: 120
           readinessProbe:
-            httpGet: {path: /ready, port: http, scheme: {{ if .Values.security.enabled }}HTTPS{{ else }}HTTP{{ end }}}
+            httpGet: {path: /ready, port: http, scheme: {{ $scheme }}}
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2
           # Fails only if a restart can help.
           livenessProbe:
-            httpGet: {path: /alive, port: http, scheme: {{ if .Values.security.enabled }}HTTPS{{ else }}HTTP{{ end }}}
+            httpGet: {path: /alive, port: http, scheme: {{ $scheme }}}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -103,43 +105,41 @@ spec:
               # case. In the pause of 5 s, clients learn that the Service no longer has this pod.
               exec:
                 command: [/bin/sh, -c, "aitta wait-healthy --timeout 2m; sleep 5"]
-          resources:
-            requests: {cpu: "{{ .Values.resources.cpu }}", memory: "{{ .Values.resources.memory }}"}
-            limits: {memory: "{{ .Values.resources.memory }}"}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/aitta}
             - {name: config, mountPath: /etc/aitta, readOnly: true}
             # For temporary files of Java and of commands in the pod.
             - {name: tmp, mountPath: /tmp}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: config
           projected:
             # Readable only by the owner and the pod's group.
             defaultMode: 0440
             sources:
-              - configMap: {name: {{ .Release.Name }}-config}
+              - configMap: {name: {{ .Release.Name }}-config, items: [{key: node.conf, path: node.conf}]}
               {{- if .Values.security.enabled }}
-              # The permissions of all tokens (tokens), and the token with which commands in the pod see the state of
-              # the cluster (pod-token).
-              - secret: {name: {{ .Values.security.tokensSecret }}}
-              # tls.crt, tls.key and ca.crt, as cert-manager creates them.
-              - secret: {name: {{ .Values.security.tlsSecret }}}
+              - secret: {name: {{ .Values.security.tokensSecret | quote }}}
+              - secret: {name: {{ .Values.security.tlsSecret | quote }}}
               {{- end }}
         - name: tmp
           emptyDir: {sizeLimit: 256Mi}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  # With Delete, `kubectl scale --replicas 0` would destroy all data.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   volumeClaimTemplates:
     - metadata:
         name: data
-        labels: {app.kubernetes.io/name: aitta, app.kubernetes.io/instance: {{ .Release.Name }}}
+        labels: {{- include "aitta.nodeLabels" . | nindent 10 }}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- if .Values.storage.className }}
-        storageClassName: {{ .Values.storage.className }}
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
         {{- end }}
         resources:
-          requests: {storage: "{{ .Values.storage.size }}"}
+          requests: {storage: {{ .Values.storage.size | quote }}}

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 /** Checks that the Dockerfile and the compose file agree with the node's settings. {@code deploy/docker/smoke-test} runs them. */
 @Timeout(30)
 class ImageTest {
-    private static final Path DOCKER = Manifests.DEPLOY.resolve("docker");
+    private static final Path DOCKER = DeployFiles.DEPLOY.resolve("docker");
     private static final Settings DEFAULTS = Settings.load(ServeOptions.NONE);
 
     private record Instruction(String name, String rest) {}
@@ -103,7 +103,7 @@ class ImageTest {
 
     @Test
     void composesNodesKnowEachOtherAndAdvertiseThePortsThatArePublished() throws IOException {
-        JsonNode compose = Manifests.tree(Files.readString(DOCKER.resolve("compose.yaml")));
+        JsonNode compose = DeployFiles.tree(Files.readString(DOCKER.resolve("compose.yaml")));
         assertThat(compose.get("services").fieldNames())
                 .toIterable()
                 .containsExactly("n1", "n2", "n3", "prometheus", "grafana");

@@ -55,13 +55,13 @@ class ScriptsTest {
 
     @Test
     void theUnitStartsANodeNamedAfterTheInstanceAndInterpretsItsExitStatus() throws Exception {
-        Map<String, String> unit = Files.readAllLines(Manifests.DEPLOY.resolve("systemd/aitta@.service")).stream()
+        Map<String, String> unit = Files.readAllLines(DeployFiles.DEPLOY.resolve("systemd/aitta@.service")).stream()
                 .filter(line -> line.contains("=") && !line.startsWith("#"))
                 .collect(Collectors.toMap(
                         line -> line.substring(0, line.indexOf('=')),
                         line -> line.substring(line.indexOf('=') + 1),
                         (one, other) -> one + "\n" + other));
-        Path config = Files.copy(Manifests.DEPLOY.resolve("node.conf"), dir.resolve("n1.conf"));
+        Path config = Files.copy(DeployFiles.DEPLOY.resolve("node.conf"), dir.resolve("n1.conf"));
         var words = List.of(unit.get("ExecStart")
                 .replace("/etc/aitta/%i.conf", config.toString())
                 .replace("%i", "n1")
@@ -102,7 +102,7 @@ class ScriptsTest {
                 "#!/bin/sh\ncase $1 in node) cat '" + listing + "' ;; wait-healthy) ;; *) exit 9 ;; esac\n");
         assertThat(aitta.toFile().setExecutable(true)).isTrue();
         var builder = new ProcessBuilder(
-                        Manifests.DEPLOY.resolve("rolling-restart").toString(), "--restart", restart)
+                        DeployFiles.DEPLOY.resolve("rolling-restart").toString(), "--restart", restart)
                 .redirectErrorStream(true)
                 .redirectOutput(dir.resolve("output").toFile());
         builder.environment().put("AITTA", aitta.toString());
@@ -113,7 +113,7 @@ class ScriptsTest {
 
     private static List<Path> scripts() throws IOException {
         var scripts = new ArrayList<Path>();
-        try (Stream<Path> deployed = Files.walk(Manifests.DEPLOY)) {
+        try (Stream<Path> deployed = Files.walk(DeployFiles.DEPLOY)) {
             var files = Stream.concat(deployed, Stream.of(Path.of("aitta"), Path.of(".ci", "run")));
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 if (Files.readString(file).startsWith("#!")) {

@@ -24,8 +24,8 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class WatchedMetricsTest {
     private static final Path PAGE = Path.of("docs/METRICS.md");
-    private static final Path PROMETHEUS = Manifests.DEPLOY.resolve("prometheus");
-    private static final Path DASHBOARD = Manifests.DEPLOY.resolve("grafana/dashboards/aitta.json");
+    private static final Path PROMETHEUS = DeployFiles.DEPLOY.resolve("prometheus");
+    private static final Path DASHBOARD = DeployFiles.DEPLOY.resolve("grafana/dashboards/aitta.json");
     private static final Pattern ROW = Pattern.compile("(?m)^\\| `([a-z_0-9]+)` \\| (\\w+) \\|");
     private static final Pattern NAME = Pattern.compile("\\b(?:aitta|jvm|process|system)_[a-z0-9_]+\\b");
 
@@ -51,7 +51,7 @@ class WatchedMetricsTest {
 
     private static List<JsonNode> rules() throws IOException {
         var rules = new ArrayList<JsonNode>();
-        Manifests.tree(Files.readString(PROMETHEUS.resolve("aitta-alerts.yml")))
+        DeployFiles.tree(Files.readString(PROMETHEUS.resolve("aitta-alerts.yml")))
                 .get("groups")
                 .forEach(group -> group.get("rules").forEach(rules::add));
         assertThat(rules).isNotEmpty();
@@ -91,7 +91,7 @@ class WatchedMetricsTest {
 
     @Test
     void prometheusScrapesTheNodesOfTheComposeFileAndReadsTheRules() throws IOException {
-        JsonNode config = Manifests.tree(Files.readString(PROMETHEUS.resolve("prometheus.yml")));
+        JsonNode config = DeployFiles.tree(Files.readString(PROMETHEUS.resolve("prometheus.yml")));
         assertThat(PROMETHEUS.resolve(config.at("/rule_files/0").asText())).exists();
         var job = config.at("/scrape_configs/0");
         assertThat(job.get("metrics_path").asText()).isEqualTo("/metrics");
@@ -102,11 +102,11 @@ class WatchedMetricsTest {
 
     @Test
     void grafanaFindsTheDashboardAndItsData() throws IOException {
-        var provisioning = Manifests.DEPLOY.resolve("grafana/provisioning");
-        var compose = Files.readString(Manifests.DEPLOY.resolve("docker/compose.yaml"));
-        JsonNode source = Manifests.tree(Files.readString(provisioning.resolve("datasources/aitta.yaml")));
+        var provisioning = DeployFiles.DEPLOY.resolve("grafana/provisioning");
+        var compose = Files.readString(DeployFiles.DEPLOY.resolve("docker/compose.yaml"));
+        JsonNode source = DeployFiles.tree(Files.readString(provisioning.resolve("datasources/aitta.yaml")));
         assertThat(source.at("/datasources/0/url").asText()).isEqualTo("http://prometheus:9090");
-        JsonNode provider = Manifests.tree(Files.readString(provisioning.resolve("dashboards/aitta.yaml")));
+        JsonNode provider = DeployFiles.tree(Files.readString(provisioning.resolve("dashboards/aitta.yaml")));
         assertThat(compose)
                 .contains("../grafana/dashboards:"
                         + provider.at("/providers/0/options/path").asText() + ":ro");

@@ -24,7 +24,7 @@ This product includes software developed at The Apache Software Foundation
 
 - The text of Apache-2.0 is in LICENSE.
 - The license and NOTICE files that a library's jar carries are in
-  licenses/ARTIFACT/. They are part of this notice.
+  licenses/GROUP/ARTIFACT/. They are part of this notice.
 - The sections after the list have the other licenses, and name the native
   code and the other projects that the jars contain.
 

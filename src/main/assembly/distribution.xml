@@ -28,7 +28,7 @@
     </dependencySet>
     <!-- The license and NOTICE files that the libraries carry, where people can read them. -->
     <dependencySet>
-      <outputDirectory>licenses/${artifact.artifactId}</outputDirectory>
+      <outputDirectory>licenses/${artifact.groupId}/${artifact.artifactId}</outputDirectory>
       <scope>runtime</scope>
       <useProjectArtifact>false</useProjectArtifact>
       <unpack>true</unpack>

@@ -51,7 +51,7 @@ class DistributionIT {
     @Test
     void everyLibraryHasItsLicenseItsOwnNoticesAndATextForItsNativeCode() throws IOException {
         assertThat(home.resolve("LICENSE")).hasSameTextualContentAs(Path.of("LICENSE"));
-        var entries = Pattern.compile("(?m)^[\\w.-]+:([\\w.-]+):(\\S+)\n    License: .+\n(    .+\n)*")
+        var entries = Pattern.compile("(?m)^([\\w.-]+):([\\w.-]+):(\\S+)\n    License: .+\n(    .+\n)*")
                 .matcher(notice)
                 .results()
                 .toList();
@@ -59,14 +59,15 @@ class DistributionIT {
             String name = library.getFileName().toString();
             var own = entries.stream()
                     .filter(entry ->
-                            name.matches(Pattern.quote(entry.group(1) + "-" + entry.group(2)) + "(-.+)?\\.jar"))
+                            name.matches(Pattern.quote(entry.group(2) + "-" + entry.group(3)) + "(-.+)?\\.jar"))
                     .toList();
             assertThat(own).as("the entry of %s in NOTICE", name).isNotEmpty();
-            String artifact = own.get(0).group(1);
+            String artifact = own.get(0).group(2);
+            Path licenses =
+                    home.resolve("licenses").resolve(own.get(0).group(1)).resolve(artifact);
             for (String file : files(library)) {
                 if (file.matches(LEGAL)) {
-                    assertThat(home.resolve("licenses").resolve(artifact).resolve(file))
-                            .isNotEmptyFile();
+                    assertThat(licenses.resolve(file)).isNotEmptyFile();
                 } else if (file.matches(NATIVE)) {
                     assertThat(own.get(0).group())
                             .as("src/license/texts/%s.txt must say what %s contains", artifact, file)

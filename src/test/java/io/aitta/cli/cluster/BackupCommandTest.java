@@ -1,7 +1,9 @@
 package io.aitta.cli.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.cli.Shell;
 import io.aitta.cli.tools.backup.BackupCreator;
@@ -9,10 +11,14 @@ import io.aitta.cli.tools.backup.BackupRepository;
 import io.aitta.cli.tools.backup.BackupSource;
 import io.aitta.cli.tools.backup.ClusterData;
 import io.aitta.cli.tools.backup.Manifest;
+import io.aitta.client.AittaException;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateTableResponse;
+import io.aitta.proto.v1.ListScriptsRequest;
+import io.aitta.proto.v1.StoreScriptRequest;
+import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.grpc.Context;
@@ -109,6 +115,23 @@ class BackupCommandTest extends SingleNodeFixture {
         assertThat(result.out()).as(result.err()).matches("backup 1 of 1 table: 2 keys, (\\d+ B|[12]\\S* KiB), .*\n");
     }
 
+    @Test
+    void invalidRequestsForScriptsAreRejected() {
+        var backup = aitta.client().backup().withDeadlineAfter(30, TimeUnit.SECONDS);
+        assertThatThrownBy(() -> backup.listScripts(
+                        ListScriptsRequest.newBuilder().setCursor("x").build()))
+                .hasMessageContaining("cursor");
+        var script = StoredScript.newBuilder().setSource(ByteString.copyFromUtf8("return +"));
+        assertThatThrownBy(() -> backup.storeScript(
+                        StoreScriptRequest.newBuilder().setScript(script).build()))
+                .isInstanceOf(AittaException.Rejected.class)
+                .hasMessageContaining("Error compiling script");
+        script.setOwner("x".repeat(200));
+        assertThatThrownBy(() -> backup.storeScript(
+                        StoreScriptRequest.newBuilder().setScript(script).build()))
+                .hasMessageContaining("too long");
+    }
+
     /** The first call to a node gets a short time in any case, so the node is asked for something else before. */
     @Test
     void theTimeoutAppliesToAllRequestsToTheCluster() {
@@ -119,19 +142,21 @@ class BackupCommandTest extends SingleNodeFixture {
         assertThat(result.err())
                 .contains("there is no table 'nosuch' in this cluster")
                 .contains("table 'users' has 1 replicas here, it had 3")
-                .hasLineCount(2);
+                .contains("table 'users' does not get its learners in zone 'west'")
+                .hasLineCount(3);
         assertThat(result.out()).contains("restored 0 keys");
         for (String request : new String[] {"GetTopology", "ListTables", "ListNodes"}) {
             assertThat(minutes.get("aitta.v1.Admin/" + request)).as(request).isPositive();
         }
     }
 
-    /** Reports more replicas than the one node can restore. */
+    /** Reports more replicas and zones than the one node can restore. */
     private record WithThreeReplicas(BackupSource real) implements BackupSource {
         @Override
         public Topology topology() {
             var topology = real.topology().toBuilder();
-            topology.getTablesBuilderList().forEach(table -> table.setReplicas(3));
+            topology.getTablesBuilderList()
+                    .forEach(table -> table.setReplicas(3).putLearners("west", 1));
             return topology.build();
         }
 

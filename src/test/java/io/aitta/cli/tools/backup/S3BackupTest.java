@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import com.sun.net.httpserver.HttpServer;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -225,6 +227,31 @@ class S3BackupTest extends BackupFixture {
         restoresAsItIs();
         succeeds("backup create " + url + " -t t");
         assertThat(s3.keys(prefix + "000002")).isEmpty();
+    }
+
+    @Test
+    void aServerWithoutConditionalWritesIsAskedFirst() throws IOException {
+        var exists = new AtomicBoolean();
+        var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        server.createContext("/", exchange -> {
+            exchange.getRequestBody().readAllBytes();
+            boolean isConditional = exchange.getRequestHeaders().containsKey("If-None-Match");
+            exists.compareAndSet(false, exchange.getRequestMethod().equals("PUT") && !isConditional);
+            exchange.getResponseHeaders().add("Connection", "close");
+            exchange.sendResponseHeaders(isConditional ? 501 : exists.get() ? 200 : 404, -1);
+            exchange.close();
+        });
+        server.start();
+        var environment = new HashMap<>(s3.environment());
+        environment.put(
+                "AWS_ENDPOINT_URL", "http://127.0.0.1:" + server.getAddress().getPort());
+        try (var storage = S3Storage.open(url, environment)) {
+            assertThat(ChecksummedJson.create(storage, "file", "first")).isTrue();
+            assertThat(exists).isTrue();
+            assertThat(ChecksummedJson.create(storage, "file", "second")).isFalse();
+        } finally {
+            server.stop(0);
+        }
     }
 
     /** This decides between two runs that complete in the same instant. */

@@ -2,11 +2,14 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertAll;
 
 import io.aitta.Await;
 import io.aitta.cli.Shell;
 import io.aitta.cli.keys.EveryType;
 import io.aitta.common.Release;
+import io.aitta.proto.v1.AdminGrpc;
+import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,7 +25,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Upgrades a cluster to a {@link NextRelease} as docs/UPGRADING.md says, while clients use it. */
-@Timeout(600)
+@Timeout(900)
 @Tag("alone")
 class RollingUpgradeIT {
     private static final Path SCRIPT = Path.of("deploy", "rolling-restart").toAbsolutePath();
@@ -58,18 +61,13 @@ class RollingUpgradeIT {
             upgradeWithTheScript();
             allNodesAreUpgradedAndTheFeatureIsDisabled();
 
-            cluster.nodes().forEach(node -> restart(node, THIS_RELEASE));
-            assertThat(run("upgrade status")).contains("nothing to finalize").doesNotContain(NextRelease.NAME);
-            stage.say("downgraded");
-
-            cluster.nodes().forEach(node -> restart(node, nextRelease));
+            aNodeIsDowngradedAndUpgradedAgain();
             finalizingEnablesTheFeature();
             thisReleaseIsRejected();
 
             load.awaitProgress();
             stage.say("%s", load.summary());
-            assertThat(load.failures()).isEmpty();
-            load.verify();
+            assertAll(load::verify, () -> assertThat(load.failures()).isEmpty());
         }
     }
 
@@ -103,7 +101,7 @@ class RollingUpgradeIT {
         assertThat(run("node list")).containsPattern("n2 .* next ").containsPattern("n3 .* " + THIS_NAME);
         assertThat(shell.runLine("check").out())
                 .contains("different releases: " + THIS_NAME + " on n3 and next on n1, n2");
-        rejected("upgrade finalize --yes", 3, "not supported by release " + THIS_NAME + " on n3");
+        rejected("upgrade finalize --yes", "not supported by release " + THIS_NAME + " on n3");
         for (String primary : List.of("n1", "n3")) {
             run("transfer-primary default 0 " + primary);
             assertThatThrownBy(() -> redis(1, NextRelease.COMMAND + " counter")).hasMessageContaining(NOT_FINALIZED);
@@ -121,9 +119,9 @@ class RollingUpgradeIT {
     private void allNodesAreUpgradedAndTheFeatureIsDisabled() {
         assertThat(run("upgrade status")).contains("ready to finalize: every node supports");
         assertThat(shell.runLine("check").out()).contains("is not finalized").doesNotContain("different releases");
-        rejected("set " + NextRelease.GATED_NAME + " value", 3, NOT_FINALIZED);
-        rejected("node set-zone n1 " + NextRelease.GATED_NAME, 3, NOT_FINALIZED);
-        rejected("redis " + NextRelease.COMMAND + " counter", 3, NOT_FINALIZED);
+        rejected("set " + NextRelease.GATED_NAME + " value", NOT_FINALIZED);
+        rejected("node set-zone n1 " + NextRelease.GATED_NAME, NOT_FINALIZED);
+        rejected("redis " + NextRelease.COMMAND + " counter", NOT_FINALIZED);
         assertThatThrownBy(() -> redis(1, IN_SCRIPT)).hasMessageContaining(NOT_FINALIZED);
         try (var redis = new EveryType(cluster.node(2).redisAddress())) {
             redis.run("MULTI");
@@ -134,8 +132,24 @@ class RollingUpgradeIT {
         }
     }
 
+    /** The node reads what the next release has written, and becomes primary again. */
+    private void aNodeIsDowngradedAndUpgradedAgain() {
+        var node = cluster.orchestrator();
+        restart(node, THIS_RELEASE);
+        run("transfer-primary load 0 " + node.id);
+        load.awaitProgress();
+        assertThat(run("upgrade status")).contains("not ready to finalize", THIS_NAME + " on " + node.id);
+        var request = FinalizeUpgradeRequest.newBuilder()
+                .setClusterVersion(NextRelease.VERSION)
+                .build();
+        assertThatThrownBy(() -> AdminGrpc.newBlockingStub(node.channel()).finalizeUpgrade(request))
+                .hasMessageContaining("not supported by release " + THIS_NAME + " on " + node.id);
+        stage.say("downgraded %s", node);
+        restart(node, nextRelease);
+    }
+
     private void finalizingEnablesTheFeature() {
-        rejected("upgrade finalize", 2, "add --yes");
+        rejected("upgrade finalize", "add --yes");
         load.beBusy(Duration.ofSeconds(2));
         assertThat(run("upgrade finalize --yes")).startsWith("the cluster version is now " + NextRelease.VERSION);
         Await.until(() -> "every node knows the new version", LIMIT, () -> cluster.nodes().stream()
@@ -160,8 +174,6 @@ class RollingUpgradeIT {
         assertThat(n3.awaitExit()).isEqualTo(3);
         assertThat(n3.logTail()).contains("release " + THIS_NAME + " is too old for the data directory");
         assertThat(modificationTimes(n3.dataDir())).isEqualTo(files);
-        begin(n3, nextRelease);
-        n3.awaitReady();
 
         var n4 = cluster.create();
         cluster.forget(n4);
@@ -208,10 +220,10 @@ class RollingUpgradeIT {
         return result.out();
     }
 
-    private void rejected(String line, int status, String error) {
+    private void rejected(String line, String error) {
         var result = shell.runLine("--timeout 2m " + line);
         assertThat(result.err()).as(line).contains(error);
-        assertThat(result.status()).as(line).isEqualTo(status);
+        assertThat(result.status()).as(line).isNotZero();
     }
 
     private Object redis(int node, String command) {

@@ -1,5 +1,6 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.text.TextTable;
@@ -79,7 +80,10 @@ final class UpgradeCommand extends CommandGroup {
             var status = admin().getUpgradeStatus(GetUpgradeStatusRequest.getDefaultInstance());
             int target = status.getTargetVersion();
             boolean isUpgrade = target > status.getClusterVersion();
-            // Also if there is an obstacle, because it may be gone when the orchestrator decides.
+            // Before the confirmation. The orchestrator checks it again.
+            if (!status.getObstacle().isEmpty()) {
+                throw CommandException.rejected(status.getObstacle());
+            }
             if (isUpgrade && !yes) {
                 confirm(
                         "After the upgrade to cluster version " + target + " is finalized, there is no downgrade.",

@@ -48,6 +48,9 @@ final class Engine {
 
     private static final int OPEN_FILES = 1024;
     private static final int BLOCK_BYTES = 8 * 1024;
+    /** Pinned, because the default of a newer RocksDB may be one that the previous release cannot read. */
+    private static final int TABLE_FORMAT = 7;
+
     private static final double BLOOM_BITS_PER_KEY = 10;
     private static final double CACHE_SHARE_FOR_INDEXES = 0.3;
     /**
@@ -171,6 +174,7 @@ final class Engine {
         var table = new BlockBasedTableConfig()
                 .setBlockCache(cache)
                 .setBlockSize(BLOCK_BYTES)
+                .setFormatVersion(TABLE_FORMAT)
                 .setFilterPolicy(bloom)
                 .setOptimizeFiltersForMemory(true)
                 // Indexes and filters are part of the cache. Otherwise their memory would grow with the data.

@@ -1,0 +1,248 @@
+package io.aitta.node;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.ReleaseFixtures;
+import io.aitta.cli.Shell;
+import io.aitta.cli.keys.EveryType;
+import io.aitta.config.Directories;
+import io.aitta.security.Tokens;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import java.util.zip.ZipOutputStream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Starts a node on the data directory of each release ({@link ReleaseFixtures}), and restores its backup. Both must give
+ * the replies that the release itself has given, which are in {@code replies.txt}.
+ */
+@Tag("slow")
+@Timeout(300)
+class DataFixturesTest {
+    private static final Duration LIMIT = Duration.ofMinutes(2);
+    private static final String ADMIN_TOKEN = "the-token-of-the-administrator-of-the-fixtures";
+    private static final String ARROW = " => ";
+    /** In the year 2200. */
+    private static final String EXPIRY = "7258118400000";
+
+    /** They reach RocksDB and the full backup. */
+    private static final List<String> FIRST_WRITES = List.of(
+            "SET string hello PXAT " + EXPIRY,
+            "SET deleted soon",
+            "SET large-string " + "abc".repeat(9_000),
+            "HSET hash a 1 b 2 c 3",
+            "HPEXPIREAT hash " + EXPIRY + " FIELDS 1 a",
+            "RPUSH list a b c",
+            "SADD set a b 7",
+            "PEXPIREAT set " + EXPIRY,
+            "ZADD zset -inf a 1.5 b inf c",
+            "ZADD large-zset " + join(1_700, i -> i + ".25 m" + i),
+            "XADD stream 1-1 f a",
+            "XADD stream 2-1 f b",
+            "XGROUP CREATE stream workers 0",
+            "XREADGROUP GROUP workers ann STREAMS stream >",
+            "PFADD visitors a b c",
+            "GEOADD places 13.361389 38.115556 palermo",
+            "SELECT ordered",
+            "MSET b 2 a 1",
+            "SELECT split",
+            "MSET " + join(40, i -> "k" + i + " v" + i));
+
+    /** They are only in the binlog, and in the incremental backup. */
+    private static final List<String> LATER_WRITES = List.of(
+            "DEL deleted",
+            "SET later yes PXAT " + EXPIRY,
+            "SETRANGE large-string 16380 across-chunks",
+            "HDEL hash b",
+            "LPOP list",
+            "SADD set later",
+            "ZADD large-zset 0.5 later",
+            "XADD stream 3-1 f c",
+            "XACK stream workers 1-1",
+            "SELECT split",
+            "SET k7 later");
+
+    private static final List<String> READS = List.of(
+            "DBSIZE",
+            "MGET string later deleted",
+            "PEXPIRETIME string",
+            "PEXPIRETIME later",
+            "STRLEN large-string",
+            "GETRANGE large-string 16370 16400",
+            "HMGET hash a b c",
+            "HPEXPIRETIME hash FIELDS 2 a c",
+            "LRANGE list 0 -1",
+            "SMISMEMBER set a b 7 later other",
+            "PEXPIRETIME set",
+            "ZRANGE zset 0 -1 WITHSCORES",
+            "ZRANGE large-zset 700 701 WITHSCORES",
+            "ZRANK large-zset m1200",
+            "XRANGE stream - +",
+            "XPENDING stream workers",
+            "PFCOUNT visitors",
+            "GEOHASH places palermo",
+            "SELECT ordered",
+            "MGET a b",
+            "SELECT split",
+            "MGET " + join(40, i -> "k" + i));
+
+    @TempDir
+    Path dir;
+
+    @ParameterizedTest
+    @MethodSource("io.aitta.ReleaseFixtures#all")
+    void aNodeStartsOnTheDataDirectory(Path release) throws IOException {
+        Path data = unzip(release.resolve("data.zip"), dir.resolve("data"));
+        for (String part : List.of("binlog", "store")) {
+            var inspected = new Shell("").run("inspect", part, data.toString());
+            assertThat(inspected.status()).as(inspected.out() + inspected.err()).isZero();
+        }
+        try (var node = start(dir, data)) {
+            hasTheDataOf(release, node);
+            assertThat(run(dir, node, "-t ordered scan --ordered")).containsSubsequence("a", "1", "b", "2");
+            run(dir, node, "-t split set written again");
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("io.aitta.ReleaseFixtures#all")
+    void theBackupIsRestored(Path release) throws IOException {
+        Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
+        try (var node = start(dir, dir.resolve("data"))) {
+            run(dir, node, "backup verify " + backup);
+            run(dir, node, "restore " + backup);
+            hasTheDataOf(release, node);
+        }
+    }
+
+    private void hasTheDataOf(Path release, AittaNode node) throws IOException {
+        var recorded = Files.readAllLines(release.resolve("replies.txt"));
+        var commands = recorded.stream()
+                .map(line -> line.substring(0, line.indexOf(ARROW)))
+                .toList();
+        assertThat(send(node, commands)).isEqualTo(recorded);
+        assertThat(run(dir, node, "table list"))
+                .containsPattern("split +sharded +4 ")
+                .contains("ordered has an ordered index");
+    }
+
+    @BeforeAll
+    @Timeout(600)
+    static void writeIfAsked(@TempDir Path dir) throws IOException {
+        if (!ReleaseFixtures.areToBeWritten()) {
+            return;
+        }
+        Path fixtures = ReleaseFixtures.ofThisRelease();
+        Path data = dir.resolve("data");
+        Path backup = dir.resolve("backup");
+        var reads = new ArrayList<String>();
+        try (var node = start(dir, data)) {
+            run(dir, node, "table create ordered --single-partition --ordered-index");
+            run(dir, node, "table create split");
+            send(node, FIRST_WRITES);
+            run(dir, node, "table split split --partitions 4 --wait");
+            // The reads run as a user of the cluster, and begin with a stored script.
+            reads.add("AUTH reader "
+                    + run(dir, node, "user create reader read-only").strip());
+            String loaded =
+                    send(node, List.of(reads.get(0), "SCRIPT LOAD return(42)")).get(1);
+            reads.add("EVALSHA_RO " + loaded.substring(loaded.indexOf(ARROW) + ARROW.length()) + " 0");
+            reads.addAll(READS);
+        }
+        // The backups are made from a copy, because the topology records their path.
+        try (var node = start(dir, unzip(zip(data, dir.resolve("copy.zip")), dir.resolve("copy")))) {
+            run(dir, node, "backup create " + backup);
+            send(node, LATER_WRITES);
+            run(dir, node, "backup create " + backup);
+        }
+        Path earlierStore = zip(data.resolve("store"), dir.resolve("store.zip"));
+        try (var node = start(dir, data)) {
+            send(node, LATER_WRITES);
+            Files.write(fixtures.resolve("replies.txt"), send(node, reads));
+        }
+        // As after a crash, the store is behind the binlogs.
+        Directories.delete(data.resolve("store"));
+        unzip(earlierStore, data.resolve("store"));
+        zip(data, fixtures.resolve("data.zip"));
+        zip(backup, fixtures.resolve("backup.zip"));
+    }
+
+    private static AittaNode start(Path dir, Path data) throws IOException {
+        Files.writeString(dir.resolve("token"), ADMIN_TOKEN);
+        Path tokens = Files.writeString(dir.resolve("tokens"), "root " + Tokens.hashed(ADMIN_TOKEN) + " admin\n");
+        return AittaNode.builder()
+                .dataDir(data)
+                .set("aitta.node.id", "n1")
+                .set("aitta.security.token-file", tokens)
+                .start()
+                .awaitReady(LIMIT);
+    }
+
+    private static String run(Path dir, AittaNode node, String line) {
+        var result =
+                new Shell(node.endpoint()).runLine("--timeout 2m --token-file " + dir.resolve("token") + " " + line);
+        assertThat(result.status())
+                .as("%s: %s%s", line, result.out(), result.err())
+                .isZero();
+        return result.out();
+    }
+
+    /** Returns each Redis command with its reply. */
+    private static List<String> send(AittaNode node, List<String> commands) {
+        try (var redis = new EveryType(node.redisAddress())) {
+            redis.run("AUTH " + ADMIN_TOKEN);
+            return commands.stream()
+                    .map(command -> command + ARROW + redis.run(command))
+                    .toList();
+        }
+    }
+
+    private static String join(int count, IntFunction<String> item) {
+        return IntStream.range(0, count).mapToObj(item).collect(Collectors.joining(" "));
+    }
+
+    /** Leaves out RocksDB's text log, which names the directory. */
+    private static Path zip(Path directory, Path archive) throws IOException {
+        try (var out = new ZipOutputStream(Files.newOutputStream(archive));
+                var files = Files.walk(directory)) {
+            for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
+                if (!file.getFileName().toString().startsWith("LOG")) {
+                    byte[] bytes = Files.readAllBytes(file);
+                    assertThat(new String(bytes, ISO_8859_1)
+                                    .contains(directory.getParent().toString()))
+                            .as("%s has a path", file)
+                            .isFalse();
+                    out.putNextEntry(new ZipEntry(directory.relativize(file).toString()));
+                    out.write(bytes);
+                }
+            }
+        }
+        return archive;
+    }
+
+    private static Path unzip(Path archive, Path directory) throws IOException {
+        try (var in = new ZipInputStream(Files.newInputStream(archive))) {
+            for (ZipEntry entry; (entry = in.getNextEntry()) != null; ) {
+                Path file = directory.resolve(entry.getName());
+                Files.createDirectories(file.getParent());
+                Files.copy(in, file);
+            }
+        }
+        return directory;
+    }
+}

@@ -52,6 +52,7 @@ public record Settings(
             Map.entry("--external-redis-port", "aitta.external.redis-port"),
             Map.entry("--seeds", "aitta.node.seeds"),
             Map.entry("--relocated", "aitta.node.relocated"),
+            Map.entry("--force-new-cluster", "aitta.node.force-new-cluster"),
             Map.entry("--zone", "aitta.node.zone"),
             Map.entry("--weight", "aitta.node.weight"));
 

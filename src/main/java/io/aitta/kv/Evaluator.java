@@ -264,9 +264,13 @@ public final class Evaluator {
         return batch.finish().entry();
     }
 
-    /** Must be called before the first entry, if the partition has had forced recoveries. */
+    /**
+     * Must be called before the first entry, if the partition has had forced recoveries. Revisions then continue above
+     * those of any lost write, so that no version or fencing token is issued twice.
+     */
     public Evaluator inRecoveryEpoch(long recoveryEpoch) {
         position += recoveryEpoch << INDEX_BITS;
+        revision = Math.max(revision, recoveryEpoch << INDEX_BITS);
         return this;
     }
 

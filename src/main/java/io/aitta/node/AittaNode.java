@@ -110,11 +110,12 @@ public final class AittaNode implements AutoCloseable {
             }
             if (end instanceof Lifecycle.End.Restart restart) {
                 log.warn("This node starts again, because {}", restart.why());
+                node = Node.start(settings, directory, restart.preparation());
             } else {
                 log.warn("This node was removed from the cluster. It sets its data aside, and joins as a new node");
                 NodeStorage.reset(directory);
+                node = Node.start(settings, directory);
             }
-            node = Node.start(settings, directory);
             if (isStopRequested) {
                 // The stop request may have gone to the previous instance.
                 node.stop();

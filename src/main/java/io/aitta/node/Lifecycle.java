@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.Done;
@@ -27,8 +28,16 @@ final class Lifecycle implements AutoCloseable {
         /** {@link Node#stop()} was called. */
         record Stopped() implements End {}
 
-        /** The node must restart, and can then continue. */
-        record Restart(String why) implements End {}
+        /**
+         * The node must restart, and can then continue.
+         *
+         * @param preparation runs at the next start, when only the storage is open
+         */
+        record Restart(String why, Consumer<NodeStorage> preparation) implements End {
+            Restart(String why) {
+                this(why, storage -> {});
+            }
+        }
 
         /** The cluster has removed this data directory for good. The node continues as a new one, with the same id. */
         record Removed() implements End {}

@@ -98,6 +98,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -186,6 +187,10 @@ final class Node implements AutoCloseable {
     /** Completed late in the startup. Replicas and the admin API are started before, and chain their calls to it. */
     private final CompletableFuture<OrchestratorClient> orchestrator = new CompletableFuture<>();
 
+    // As of the start.
+    private boolean hadData;
+    private boolean hasOrphanedBinlogs;
+
     private HealthMonitor monitor;
     private TopologyPlacements placements;
     private TopologyView view;
@@ -205,6 +210,11 @@ final class Node implements AutoCloseable {
      * @throws ConfigException if a setting is invalid, or a port cannot be opened
      */
     static Node start(Settings settings, DataDirectory directory) {
+        return start(settings, directory, storage -> {});
+    }
+
+    /** @param preparation see {@link End.Restart} */
+    static Node start(Settings settings, DataDirectory directory, Consumer<NodeStorage> preparation) {
         var limits = settings.limits();
         limits.requireHeap();
         if (limits.isLowered()) {
@@ -216,7 +226,7 @@ final class Node implements AutoCloseable {
         }
         var node = new Node(settings, directory);
         try {
-            node.start();
+            node.start(preparation);
             return node;
         } catch (Throwable failure) {
             node.close();
@@ -226,11 +236,19 @@ final class Node implements AutoCloseable {
         }
     }
 
-    private void start() {
+    private void start(Consumer<NodeStorage> preparation) {
         var security = opened(Security.open(settings));
         var sections = Sections.read(settings);
+        var forced = new ForcedRecovery(settings, directory);
         metrics = opened(new Metrics(sections.metrics(), Tracing.of(settings, self.value()), self.value()));
         var storage = opened(NodeStorage.open(settings, directory, metrics.journal(), replicas));
+        preparation.accept(storage);
+        var forcing = Optional.of(forced).filter(recovery -> recovery.isDue(storage));
+        hadData = storage.hasData();
+        hasOrphanedBinlogs = storage.hasOrphanedBinlogs();
+        if (hasOrphanedBinlogs) {
+            replicas.suspend();
+        }
         long reserveBytes = reserveOf(sections.health(), storage);
         var cluster = startCluster(sections.health(), security, storage);
         var routing = startRouting(cluster.peers(), cluster.addresses());
@@ -245,13 +263,14 @@ final class Node implements AutoCloseable {
                 servers.http().address().getPort(),
                 servers.redis().map(server -> server.address().getPort()).orElse(0));
         registerProbes(sections.health(), storage.journal(), disk);
-        joinCluster(cluster);
+        joinCluster(cluster, forcing);
         startOrchestrator(sections.orchestrator(), cluster.file(), routing.router(), services.host());
         handleFaults(sections.health());
         registerMeters(sections.metrics(), storage, routing.messages(), services, servers.redis(), security);
         onShutdown(servers);
         view.whenUnsupported().thenAccept(problem -> lifecycle.leave(new End.Rejected(problem)));
         startCorruptionRecovery();
+        opened(view.subscribe(topology -> dropOrphanedBinlogsIfRegistered()));
         logAddresses();
     }
 
@@ -510,7 +529,8 @@ final class Node implements AutoCloseable {
                 .map(registered -> "the node has not registered its release " + Release.CURRENT.name() + " yet");
     }
 
-    private void joinCluster(ClusterParts cluster) {
+    /** @param forcing present if the node is to force a new cluster */
+    private void joinCluster(ClusterParts cluster, Optional<ForcedRecovery> forcing) {
         var listener = new ClusterJoiner.Listener() {
             @Override
             public void waits(String why) {
@@ -536,6 +556,26 @@ final class Node implements AutoCloseable {
             public void rejected(String message) {
                 lifecycle.leave(new End.Rejected(message));
             }
+
+            @Override
+            public boolean hasData() {
+                return hadData || placements.isRegistered(self);
+            }
+
+            @Override
+            public void mayForce() {
+                lifecycle.leave(new End.Restart(
+                        "no other node with data has responded, and it forces a new cluster",
+                        storage -> forcing.orElseThrow()
+                                .force(storage, cluster.addresses().contacts())));
+            }
+
+            @Override
+            public void mustForgetCluster() {
+                lifecycle.leave(new End.Restart(
+                        "the cluster that it has waited for was replaced by a new one",
+                        storage -> cluster.file().forgetCluster()));
+            }
         };
         spawn(
                 ClusterJoiner.create(
@@ -544,7 +584,8 @@ final class Node implements AutoCloseable {
                                 settings.node().seeds(),
                                 cluster.addresses().contacts(),
                                 settings.node().waitForPeers(),
-                                cluster.probe()),
+                                cluster.probe(),
+                                forcing.isPresent()),
                         cluster.file().knownCluster(),
                         view,
                         this::isRemoved,
@@ -575,6 +616,7 @@ final class Node implements AutoCloseable {
                         agents,
                         known -> {
                             placements.clusterChanged(known);
+                            dropOrphanedBinlogsIfRegistered();
                             host.tell(ReplicaHost.Review.INSTANCE);
                         },
                         this::onRejoining,
@@ -585,6 +627,17 @@ final class Node implements AutoCloseable {
         boolean rejoins = reason.equals(ErrorReason.NODE_REMOVED.name())
                 && settings.node().rejoinIfRemoved();
         lifecycle.leave(rejoins ? new End.Removed() : new End.Rejected(message));
+    }
+
+    /** Until the cluster has accepted this data directory, the former one may return, and need its binlogs. */
+    private void dropOrphanedBinlogsIfRegistered() {
+        boolean isAccepted = placements.isRegistered(self) || placements.isHeldBy(self, PartitionId.META);
+        if (hasOrphanedBinlogs && isAccepted && !lifecycle.isStopping()) {
+            lifecycle.leave(new End.Restart(
+                    "it must drop the binlogs of its former data directory",
+                    storage ->
+                            ReplicaHost.dropAllBinlogs(self, storage.journal().binlogs())));
+        }
     }
 
     private void onRejoining(Optional<String> obstacle) {

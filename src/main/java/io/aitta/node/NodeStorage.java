@@ -15,6 +15,7 @@ import io.aitta.orchestrator.ClusterFile;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaHost;
 import io.aitta.partition.replica.ReplicaSettings;
+import io.aitta.partition.replica.StoppedReplicas;
 import io.aitta.storage.journal.Journal;
 import io.aitta.storage.journal.JournalException;
 import io.aitta.storage.journal.OfflineBinlog;
@@ -96,6 +97,32 @@ final class NodeStorage implements AutoCloseable {
 
     RocksStore store() {
         return store;
+    }
+
+    StoppedReplicas stoppedReplicas() {
+        return new StoppedReplicas(self, store, journal.binlogs());
+    }
+
+    /** Whether the node's own store and journal are too corrupt to be opened. */
+    boolean isScratch() {
+        return Files.exists(scratchDir);
+    }
+
+    /** Whether this data directory has any replica. */
+    boolean hasData() {
+        return isScratch()
+                || !store.partitions().isEmpty()
+                || !stoppedReplicas().withBinlogs().isEmpty() && !hasOrphanedBinlogs();
+    }
+
+    /**
+     * Whether the journal has outlived a former data directory of this node, in PostgreSQL or on a disk of its own. A
+     * directory starts no replica before it has stored its cluster.
+     */
+    boolean hasOrphanedBinlogs() {
+        return new ClusterFile(dataDir).knownCluster().isEmpty()
+                && store.partitions().isEmpty()
+                && !stoppedReplicas().withBinlogs().isEmpty();
     }
 
     /** The directories that the node writes to. */

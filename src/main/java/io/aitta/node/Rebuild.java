@@ -41,7 +41,11 @@ record Rebuild(Instant decidedAt, Map<PartitionId, Term> terms) {
 
     /** The last decision whose files have been set aside. */
     static Optional<Rebuild> lastIn(Path dataDir) {
-        return read(dataDir.resolve(APPLIED));
+        return read(lastFileIn(dataDir));
+    }
+
+    static Path lastFileIn(Path dataDir) {
+        return dataDir.resolve(APPLIED);
     }
 
     /** Persists the decision. If this throws, the decision may or may not be durable. */

@@ -14,6 +14,7 @@
  *   <li>What an unhealthy node does: {@code FaultHandler}.
  *   <li>Whether a node is ready: {@code NodeProbes}.
  *   <li>Whether a node with corrupt data may discard it: {@code RebuildCheck}, {@code CorruptionRecovery}.
+ *   <li>When {@code --force-new-cluster} acts, and what it keeps: {@code ForcedRecovery}, {@code ForcedTopology}.
  * </ul>
  */
 package io.aitta.node;

@@ -77,11 +77,20 @@ public final class ClusterFile {
         replace(clusterFile, encode(cluster).toByteArray());
     }
 
-    /** Deletes the cluster and the cached topology, and returns when that is durable. Only for a removed node. */
-    public synchronized void forgetCluster() throws IOException {
-        Files.deleteIfExists(topologyFile);
-        Files.deleteIfExists(clusterFile);
-        DurableFile.syncDirectory(clusterFile.getParent());
+    /** Moves the directory to the cluster that has replaced its own, and returns when that is durable. */
+    public synchronized void replaceCluster(KnownCluster cluster) {
+        replace(clusterFile, encode(cluster).toByteArray());
+    }
+
+    /** Deletes the cluster and the cached topology, and returns when that is durable. Only for a node without replicas. */
+    public synchronized void forgetCluster() {
+        try {
+            Files.deleteIfExists(topologyFile);
+            Files.deleteIfExists(clusterFile);
+            DurableFile.syncDirectory(clusterFile.getParent());
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot delete " + clusterFile + ": " + e.getMessage(), e);
+        }
     }
 
     /** The last cached topology; empty if there is none or it is corrupt. It only speeds up startup. */

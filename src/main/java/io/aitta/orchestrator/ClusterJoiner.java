@@ -4,8 +4,10 @@ import io.aitta.common.NodeId;
 import io.aitta.common.Release;
 import io.aitta.config.CborMessage;
 import io.aitta.health.ClusterMembers;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.SeedElection;
@@ -39,6 +41,9 @@ import org.slf4j.Logger;
  * Brings a node into its cluster when it starts, by the rules of {@link SeedElection}, and then responds to other nodes
  * that look for the cluster. While the cluster lacks most of the known nodes, it continues to look for them, because
  * they may have formed it elsewhere. On every node it must run under the user guardian with the name {@link #NAME}.
+ *
+ * <p>A node that is to force a new cluster first looks for its old one in the same way, and joins nothing. The members of a
+ * forced cluster tell nodes of the former one that it was replaced.
  */
 public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message> {
     public static final String NAME = "joiner";
@@ -47,6 +52,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     private static final long ASK_AGAIN_NANOS = Duration.ofMillis(500).toNanos();
     private static final long ASK_AS_MEMBER_NANOS = Duration.ofSeconds(2).toNanos();
     private static final long PROBE_AGAIN_NANOS = Duration.ofSeconds(2).toNanos();
+    private static final long PROBE_FORMER_NANOS = Duration.ofSeconds(5).toNanos();
     private static final long JOIN_LIMIT_NANOS = Duration.ofSeconds(5).toNanos();
     private static final Set<MemberStatus> PRESENT =
             Set.of(MemberStatus.joining(), MemberStatus.weaklyUp(), MemberStatus.up());
@@ -58,8 +64,17 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
      *
      * @param clusterVersion the one that the sender knows; 0 if none
      * @param maxVersion the highest that its release supports
+     * @param hasData see {@link Listener#hasData}
+     * @param formerClusters see {@link Topology#formerClusterIds}
      */
-    record Greeting(Announcement announcement, boolean request, int replicationPort, int clusterVersion, int maxVersion)
+    record Greeting(
+            Announcement announcement,
+            boolean request,
+            int replicationPort,
+            int clusterVersion,
+            int maxVersion,
+            boolean hasData,
+            List<String> formerClusters)
             implements Message, CborMessage {}
 
     private enum Tick implements Message {
@@ -75,9 +90,14 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
      * @param seeds HOST:PORT of cluster ports
      * @param lastSeen further addresses to contact: {@link RememberedAddresses#contacts}
      * @param waitForPeers how long a minority waits for nodes that may be running
+     * @param isToForce whether the node forces a new cluster if it finds no other node with data
      */
     public record Search(
-            Collection<String> seeds, Collection<String> lastSeen, Duration waitForPeers, PortProbe probe) {}
+            Collection<String> seeds,
+            Collection<String> lastSeen,
+            Duration waitForPeers,
+            PortProbe probe,
+            boolean isToForce) {}
 
     /** Receives the progress of joining. Called on the joiner's thread. */
     public interface Listener {
@@ -95,6 +115,15 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
 
         /** The node must not join its configured seeds. */
         void rejected(String message);
+
+        /** Whether the node has replicas, or the cluster has registered its data directory. */
+        boolean hasData();
+
+        /** No other node with data has responded. This node must restart, and force a new cluster. */
+        void mayForce();
+
+        /** This node has no data, and the cluster that it knows was replaced. It must restart without it. */
+        void mustForgetCluster();
     }
 
     private final Cluster cluster;
@@ -111,6 +140,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     private final long begunNanos = System.nanoTime();
     private String lastVote = "";
     private long lastProbed = -PROBE_AGAIN_NANOS;
+    private long lastProbedFormer = -PROBE_FORMER_NANOS;
     private long lastAsked;
     private long lastJoined;
     private boolean hasJoined;
@@ -167,7 +197,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     }
 
     private static Set<NodeId> idsOf(Topology topology) {
-        return topology.nodes().stream().map(NodeInfo::id).collect(Collectors.toCollection(HashSet::new));
+        return topology.nodes().stream()
+                .filter(NodeInfo::hasAddress)
+                .map(NodeInfo::id)
+                .collect(Collectors.toCollection(HashSet::new));
     }
 
     /** The address as HOST:PORT, like the seeds. */
@@ -205,9 +238,17 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             listener.rejected(problem.get());
             return this;
         }
-        election.receive(announcement, now());
+        boolean isOfFormerCluster = view.current().formerClusterIds().contains(announcement.cluster());
+        election.receive(isOfFormerCluster || search.isToForce() ? announcement.withoutCluster() : announcement, now());
         if (greeting.request()) {
             tell(announcement.address(), false);
+        }
+        if (!isOver && greeting.formerClusters().contains(clusterId())) {
+            return onReplaced(announcement);
+        }
+        if (!isOver && search.isToForce() && greeting.hasData()) {
+            isOver = true;
+            listener.rejected(Rejection.notTheOnlySurvivor(announcement.node(), announcement.address()));
         }
         if (!isOver && isMember()) {
             joinIfBetter(announcement);
@@ -237,6 +278,16 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         return greeting.clusterVersion() == 0 ? Optional.empty() : Release.CURRENT.problemWith("the cluster", version);
     }
 
+    private Behavior<Message> onReplaced(Announcement successor) {
+        isOver = true;
+        if (listener.hasData()) {
+            listener.rejected(Rejection.replacedCluster(clusterId(), successor.cluster(), successor.node()));
+        } else {
+            listener.mustForgetCluster();
+        }
+        return this;
+    }
+
     private Behavior<Message> onProbed(Probed probed) {
         probing.remove(probed.address());
         if (probed.failure() != null) {
@@ -247,6 +298,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             listener.unreachableFrom(probed.address());
         } else {
             election.probed(probed.address(), probed.result().port());
+            if (probed.result().port() == SeedElection.Port.OPEN
+                    && formerAddresses().contains(probed.address())) {
+                tell(probed.address(), false);
+            }
         }
         return this;
     }
@@ -259,6 +314,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             hasJoined = true;
             if (now() - lastAsked > ASK_AS_MEMBER_NANOS && !hasMajority()) {
                 askAll();
+            }
+            if (now() - lastProbedFormer >= PROBE_FORMER_NANOS) {
+                lastProbedFormer = now();
+                formerAddresses().forEach(this::probe);
             }
             return this;
         }
@@ -280,6 +339,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     private void carryOut(Step step) {
         if (step instanceof Step.Wait wait) {
             listener.waits(wait.why());
+        } else if (step instanceof Step.Begin && search.isToForce()) {
+            isOver = true;
+            listener.mayForce();
         } else if (step instanceof Step.Begin) {
             log().info("This node begins the cluster; others join it");
             listener.waits("it is beginning the cluster");
@@ -318,6 +380,16 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                 .map(ClusterMembers::nodeOf)
                 .forEach(missing::remove);
         return 2 * missing.size() < all;
+    }
+
+    /** Where nodes of a former cluster may still run. If they are its majority, they ask nobody. */
+    private Set<String> formerAddresses() {
+        var addresses = view.current().removed().stream()
+                .map(RemovedNodeRecord::getClusterEndpoint)
+                .filter(address -> !address.isEmpty())
+                .collect(Collectors.toCollection(HashSet::new));
+        addresses.removeAll(members().keySet());
+        return addresses;
     }
 
     private Map<String, Member> members() {
@@ -404,7 +476,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                                 request,
                                 ClusterMembers.replicationPortOf(cluster.selfMember()),
                                 view.current().knownClusterVersion(),
-                                Release.CURRENT.maxVersion()),
+                                Release.CURRENT.maxVersion(),
+                                listener.hasData(),
+                                view.current().formerClusterIds()),
                         ActorRef.noSender());
     }
 }

@@ -7,6 +7,7 @@ import io.aitta.orchestrator.Orchestrator.Phase;
 import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
@@ -23,7 +24,8 @@ import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
 
 /**
  * The phase in which the orchestrator reads the topology from {@code _meta}, retrying until it succeeds. If
- * {@code _meta} is empty, it writes the first epoch: the nodes, {@code _meta} itself, and the table {@code default}. It
+ * {@code _meta} is empty, it writes the first epoch: the nodes, {@code _meta} itself, and the table {@code default}. In a
+ * cluster that was forced from a survivor, it writes that node's topology instead. It
  * already welcomes the members of {@code _meta}, because {@code _meta} cannot respond before they hold it.
  */
 final class LoadingOrchestrator extends Phase {
@@ -128,7 +130,17 @@ final class LoadingOrchestrator extends Phase {
         if (loaded instanceof Loaded.Failed failed) {
             return retryLater("_meta cannot be read (" + failed.message() + ")");
         }
-        return bootstrap();
+        Topology own = shared.view.current();
+        if (own.clusterId().equals(cluster.clusterId())
+                && !own.formerClusterIds().isEmpty()) {
+            return writeFirst(new Decision.Changed(
+                    own,
+                    List.of("cluster " + own.clusterId() + " was forced from the data of node "
+                            + cluster.metaMembers().get(0))));
+        }
+        return cluster.asOf().equals(Epoch.ZERO)
+                ? bootstrap()
+                : retryLater("_meta is empty, and this node has no topology of its cluster; restart this node");
     }
 
     private Behavior<OrchestratorMessage> onRecent(Topology topology, Optional<RecentRequests> recent) {
@@ -162,10 +174,13 @@ final class LoadingOrchestrator extends Phase {
                 shared.settings.metaReplicas(),
                 firstTable,
                 shared.settings.defaultReplicas());
-        var decision = (Decision.Changed) TopologyState.decide(Topology.EMPTY, command);
+        return writeFirst((Decision.Changed) TopologyState.decide(Topology.EMPTY, command));
+    }
+
+    private Behavior<OrchestratorMessage> writeFirst(Decision.Changed decision) {
         initial = decision.next();
         var change = MetaStore.record(decision, RecentRequests.changeId(), System.currentTimeMillis());
-        shared.pipeToSelf(shared.meta.append(change, initial), OrchestratorMessage.WriteFinished::new);
+        shared.pipeToSelf(shared.meta.begin(change, initial), OrchestratorMessage.WriteFinished::new);
         return this;
     }
 

@@ -148,12 +148,21 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
      * @param after the topology with the change
      */
     CompletionStage<Written> append(EpochRecord change, Topology after) {
+        return write(change, after, after.epoch().value() == 1);
+    }
+
+    /** Writes the first topology, of any epoch, if {@code _meta} is empty. */
+    CompletionStage<Written> begin(EpochRecord change, Topology first) {
+        return write(change, first, true);
+    }
+
+    private CompletionStage<Written> write(EpochRecord change, Topology after, boolean isFirst) {
         var transaction = TransactionRequest.newBuilder();
         long epoch = after.epoch().value();
         var head = Condition.newBuilder();
         transaction.addCompares(Compare.newBuilder()
                 .setKey(ByteString.copyFrom(HEAD))
-                .setCondition(epoch == 1 ? head.setExists(false) : head.setValue(longBytes(epoch - 1))));
+                .setCondition(isFirst ? head.setExists(false) : head.setValue(longBytes(epoch - 1))));
         transaction
                 .addThenOperations(set(HEAD, longBytes(epoch)))
                 .addThenOperations(set(epochKey(epoch), change.toByteString()))

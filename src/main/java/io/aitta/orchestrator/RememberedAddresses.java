@@ -38,7 +38,7 @@ public record RememberedAddresses(Set<String> contacts, Set<String> forgotten) {
         String address = HostPort.of(settings.host(), clusterPort);
         String previous = topology.node(self).map(RememberedAddresses::of).orElse(address);
         var all = new TreeSet<String>();
-        topology.nodes().forEach(node -> all.add(of(node)));
+        topology.nodes().stream().filter(NodeInfo::hasAddress).forEach(node -> all.add(of(node)));
         Set<String> forgotten = file.forgottenAddresses();
         var others = new TreeSet<>(all);
         others.remove(previous);

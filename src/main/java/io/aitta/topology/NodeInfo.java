@@ -143,6 +143,16 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return with(next -> next.getNodeBuilder().setDraining(true).setLost(true));
     }
 
+    /** Neither draining nor lost. */
+    public NodeInfo reinstated() {
+        return undrained().with(NodeRecord.Builder::clearDiskLost);
+    }
+
+    /** Whether a process can be contacted for it. A placeholder for lost nodes has none. */
+    public boolean hasAddress() {
+        return !message().getClusterEndpoint().isEmpty();
+    }
+
     public NodeInfo withLostDisk() {
         return with(next -> next.setDiskLost(true));
     }

@@ -15,6 +15,22 @@ public record Rejection(ErrorReason reason, String message, Optional<String> fie
         this(reason, message, Optional.empty());
     }
 
+    /** For a node with the data of a cluster that {@code --force-new-cluster} has replaced. */
+    public static String replacedCluster(String own, String successor, NodeId witness) {
+        return "this data directory belongs to cluster " + own + ", which was replaced by cluster " + successor
+                + " (--force-new-cluster), as node " + witness
+                + " reports. It may have writes that the new cluster lacks:"
+                + " to keep them, run 'aitta backup salvage' on it. To join the new cluster, start this node with an"
+                + " empty data directory";
+    }
+
+    /** For a node that is to force a new cluster, while another one runs with its data. */
+    public static String notTheOnlySurvivor(NodeId other, String address) {
+        return "--force-new-cluster is rejected, because node " + other + " is running with its data at " + address
+                + ". Start this node without the option. If the cluster has lost its majority for good, stop all other"
+                + " nodes that have data, and use the option on one node only";
+    }
+
     /** {@link ErrorReason#OTHER_CLUSTER} in a sentence. */
     public static String otherCluster(NodeId node, String own, String met) {
         return "the data directory of node " + node + " belongs to cluster " + own

@@ -195,6 +195,15 @@ public final class Topology {
         return users.stream().filter(user -> user.getName().equals(name)).findAny();
     }
 
+    /** The ids of the clusters that this one has replaced by {@code --force-new-cluster}. */
+    public List<String> formerClusterIds() {
+        return removed.stream()
+                .map(RemovedNodeRecord::getFormerClusterId)
+                .filter(id -> !id.isEmpty())
+                .distinct()
+                .toList();
+    }
+
     /** Whether a data directory is among the {@link #removed} ones. */
     public boolean isRemoved(String incarnation) {
         return removedIncarnations.contains(incarnation);

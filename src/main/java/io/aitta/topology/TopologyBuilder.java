@@ -2,6 +2,7 @@ package io.aitta.topology;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.record.v1.TopologyRecord;
 import io.aitta.proto.v1.RecordBackupRequest;
@@ -83,6 +84,22 @@ public final class TopologyBuilder {
         return this;
     }
 
+    /**
+     * Removes a node that stays with the base's cluster when a new one is forced.
+     *
+     * @param clusterEndpoint where it is told so, if it returns; empty: nowhere
+     */
+    public TopologyBuilder leaveBehind(NodeId id, String clusterEndpoint) {
+        removed.add(RemovedNodeRecord.newBuilder()
+                .setNode(id.value())
+                .setIncarnation(nodes.remove(id).incarnation())
+                .setRemovedEpoch(base.epoch().next().value())
+                .setFormerClusterId(base.clusterId())
+                .setClusterEndpoint(clusterEndpoint)
+                .build());
+        return this;
+    }
+
     public TopologyBuilder put(TableInfo table, List<PartitionInfo> itsPartitions) {
         partitions.put(table.name(), new ArrayList<>(itsPartitions));
         return put(table);
@@ -121,10 +138,18 @@ public final class TopologyBuilder {
 
     /** Gives the upper half of a partition's slots to a new partition, and returns that. */
     public PartitionInfo split(PartitionId id) {
+        SlotRange slots = partitions.get(id.table()).get(id.partition()).slots();
+        return split(id, Halving.upperHalf(slots).first());
+    }
+
+    /** Gives a partition's slots from {@code firstSlot} on to a new partition, and returns that. */
+    public PartitionInfo split(PartitionId id, int firstSlot) {
         List<PartitionInfo> ofTable = partitions.get(id.table());
         PartitionInfo parent = ofTable.get(id.partition());
-        PartitionInfo child = parent.child(ofTable.size(), Halving.upperHalf(parent.slots()));
-        ofTable.set(id.partition(), parent.withSlots(Halving.lowerHalf(parent.slots())));
+        PartitionInfo child = parent.child(
+                ofTable.size(), new SlotRange(firstSlot, parent.slots().last()));
+        ofTable.set(
+                id.partition(), parent.withSlots(new SlotRange(parent.slots().first(), firstSlot - 1)));
         ofTable.add(child);
         put(tables.get(id.table()).afterSplit());
         return child;
@@ -175,20 +200,21 @@ public final class TopologyBuilder {
      * @throws IllegalArgumentException if an invariant of {@link Topology} does not hold
      */
     public Topology build() {
-        return build(base.epoch().next());
+        return build(base.epoch().next(), base.clusterId());
     }
 
     /** The topology with the changes so far, still in the old epoch, so that further changes can join them. */
     public Topology preview() {
-        return build(base.epoch());
+        return build(base.epoch(), base.clusterId());
     }
 
-    private Topology build(Epoch epoch) {
+    /** The topology with the changes so far, in any epoch of any cluster. */
+    public Topology build(Epoch epoch, String clusterId) {
         var withPartitions = new HashMap<TableInfo, List<PartitionInfo>>();
         tables.forEach((name, table) -> withPartitions.put(table, partitions.get(name)));
         return new Topology(
                 epoch,
-                base.clusterId(),
+                clusterId,
                 nodes.values(),
                 withPartitions,
                 new Moves(movesBegun, List.copyOf(moves.values()), ended, balancingPaused),

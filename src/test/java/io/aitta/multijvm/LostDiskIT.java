@@ -4,15 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import io.aitta.cli.Shell;
+import io.aitta.client.Consistency;
 import io.aitta.config.Directories;
+import io.aitta.orchestrator.ClusterFile;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.Role;
+import io.aitta.proto.v1.SplitTableRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -21,6 +25,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(600)
 class LostDiskIT {
     private static final Duration LIMIT = Duration.ofSeconds(120);
+
+    private static final String FORCE = "aitta.node.force-new-cluster=on";
 
     @RegisterExtension
     final Stage stage = new Stage();
@@ -74,6 +80,87 @@ class LostDiskIT {
             load.verify();
             stage.say(load.summary());
         }
+    }
+
+    @Test
+    void twoOfThreeDisksAreDestroyedAndTheSurvivorBringsTheDataBack() throws IOException {
+        var cluster = stage.cluster(Cluster.Plan.of(3)).start();
+        cluster.awaitWhole();
+        var commands = new AdminCommands(cluster);
+        var client = cluster.client(LIMIT);
+        client.admin().createTable(table("t", 2, 3));
+        client.admin().createTable(table("single", 1, 1));
+        var first = cluster.node(commands.describe("single", 0).getReplicas(0).getNode());
+        var second = cluster.allBut(first).get(0);
+        var survivor = cluster.allBut(first).get(1);
+        var shell = new Shell(survivor.endpoint().toString());
+        var table = client.table("t");
+        var keys = IntStream.range(0, 100).mapToObj(i -> "key " + i).toList();
+        keys.forEach(key -> table.set(key, key).await());
+        commands.awaitSettled();
+
+        // The survivor gets a split by its log, but not by its topology, and then misses a write.
+        Path topology = survivor.dataDir().resolve("topology.bin");
+        var stored = new ClusterFile(survivor.dataDir());
+        Await.until("the survivor has stored the tables", LIMIT, () -> stored.cachedTopology()
+                .flatMap(known -> known.table("single"))
+                .isPresent());
+        byte[] beforeSplit = Files.readAllBytes(topology);
+        client.admin()
+                .splitTable(SplitTableRequest.newBuilder()
+                        .setName("t")
+                        .setPartitions(3)
+                        .build());
+        awaitOutput(shell, "3 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");
+        survivor.kill();
+        Files.write(topology, beforeSplit);
+        long lostVersion = table.set("late", "lost").await();
+        Path disk = takeDiskOf(first);
+        Path journal = takeDiskOf(second).resolve("journal");
+        stage.say("only the disk of %s is left", survivor);
+
+        // The journal of the second node is on a disk of its own, which has survived.
+        String[] ofSecond = {"aitta.journal.dir=" + journal, FORCE};
+        cluster.begin(first);
+        cluster.begin(survivor);
+        cluster.begin(second, cluster.nodes(), ofSecond);
+        Probes.awaitFailure(second, "/ready", "restart one surviving node with --force-new-cluster");
+        Probes.awaitFailure(first, "/ready", "restart one surviving node with --force-new-cluster");
+
+        first.kill();
+        survivor.kill();
+        cluster.begin(survivor, cluster.nodes(), FORCE);
+        survivor.awaitReady();
+        assertThat(survivor.log())
+                .containsPattern("t/2 \\(slots \\d+ to \\d+\\): kept up to log index \\d+, last written at 2")
+                .contains("single/0 (slots 0 to 16383): LOST");
+        keys.forEach(
+                key -> assertThat(table.get(key).await().orElseThrow().utf8()).isEqualTo(key));
+        assertThat(table.withConsistency(Consistency.SESSION).get("late").await())
+                .isEmpty();
+        assertThat(table.set("late", "again").await()).isGreaterThan(lostVersion);
+        awaitOutput(shell, "single/0 has lost all its replicas", "check");
+        stage.say("it is a cluster of its own");
+
+        giveDiskTo(first, disk);
+        cluster.begin(first, cluster.nodes(), FORCE);
+        awaitExit(first, "which was replaced by cluster");
+        Directories.delete(first.dataDir());
+        cluster.begin(first);
+        client.admin().dropTable(DropTableRequest.newBuilder().setName("single").build());
+        cluster.awaitReady(cluster.nodes());
+        commands.awaitSettled();
+        awaitOutput(shell, "3 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");
+        stage.say("all partitions have three replicas again");
+
+        String clusterId = cluster.topology().getClusterId();
+        survivor.kill();
+        keys.forEach(
+                key -> assertThat(table.get(key).await().orElseThrow().utf8()).isEqualTo(key));
+        survivor.restart();
+        assertThat(survivor.log()).contains("--force-new-cluster has no effect, because it was already set");
+        assertThat(cluster.topologyOf(survivor).orElseThrow().getClusterId()).isEqualTo(clusterId);
+        assertThat(shell.run("wait-healthy", "--timeout", "2m").status()).isZero();
     }
 
     private static CreateTableRequest table(String name, int partitions, int replicas) {

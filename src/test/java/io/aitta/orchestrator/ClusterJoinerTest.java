@@ -31,6 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 class ClusterJoinerTest {
     private static final NodeId N1 = new NodeId("n1");
     private static final NodeId N2 = new NodeId("n2");
+    private static final KnownCluster OURS = new KnownCluster(
+            "ours", List.of(new KnownCluster.MetaMember(N1, "i1"), new KnownCluster.MetaMember(N2, "i2")));
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final int NEWEST = Release.CURRENT.maxVersion();
 
@@ -49,6 +51,9 @@ class ClusterJoinerTest {
     private final Map<String, String> names = new ConcurrentHashMap<>(Map.of("127.0.0.1", "127.0.0.1"));
     private volatile String waitsFor = "";
     private volatile boolean isRemoved;
+    private final CompletableFuture<String> restart = new CompletableFuture<>();
+    private boolean hasData = true;
+    private boolean isToForce;
 
     @AfterEach
     void stop() {
@@ -65,7 +70,7 @@ class ClusterJoinerTest {
         var cluster = Cluster.get(kit.system());
         String address = "127.0.0.1:" + cluster.selfMember().address().port().get();
         var greeting = new ClusterJoiner.Greeting(
-                new Announcement(N2, address, "", address, 0, "", 1, 0), true, 7404, 0, NEWEST);
+                new Announcement(N2, address, "", address, 0, "", 1, 0), true, 7404, 0, NEWEST, true, List.of());
         var joiner = start(List.of(), Optional.empty());
         responses.awaitAssert(
                 TIMEOUT, () -> assertThat(cluster.selfMember().status()).isEqualTo(MemberStatus.up()));
@@ -82,9 +87,15 @@ class ClusterJoinerTest {
         var meta = List.of(new KnownCluster.MetaMember(N1, "i1"), new KnownCluster.MetaMember(N2, "i2"));
         var joiner = start(List.of("127.0.0.1:2"), Optional.of(new KnownCluster("ours", meta)));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1111, 0, NEWEST));
+                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0),
+                false,
+                1111,
+                0,
+                NEWEST,
+                true,
+                List.of()));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2222, 0, NEWEST));
+                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2222, 0, NEWEST, true, List.of()));
         assertThat(found).succeedsWithin(TIMEOUT).isEqualTo("n2 at 127.0.0.1:2222");
     }
 
@@ -93,9 +104,9 @@ class ClusterJoinerTest {
         var meta = List.of(new KnownCluster.MetaMember(N1, "i1"), new KnownCluster.MetaMember(N2, "i2"));
         var joiner = start(List.of("127.0.0.1:2"), Optional.of(new KnownCluster("ours", meta)));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1, 98, 98));
+                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1, 98, 98, true, List.of()));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2, 99, 99));
+                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2, 99, 99, true, List.of()));
         assertThat(rejected)
                 .succeedsWithin(TIMEOUT)
                 .asString()
@@ -123,6 +134,28 @@ class ClusterJoinerTest {
         }
     }
 
+    @Test
+    void noClusterIsForcedWhileAnotherNodeRunsWithItsData() {
+        isToForce = true;
+        var joiner = start(List.of("127.0.0.1:2"), Optional.of(OURS));
+        joiner.tell(greeting("waiting", "ours", false, List.of()));
+        joiner.tell(greeting("n2", "ours", true, List.of()));
+        assertThat(rejected).succeedsWithin(TIMEOUT).asString().contains("node n2 is running with its data");
+        assertThat(waitsFor).doesNotContain("joining");
+    }
+
+    @Test
+    void aNodeWithoutDataForgetsAClusterThatWasReplaced() {
+        hasData = false;
+        start(List.of("127.0.0.1:2"), Optional.of(OURS)).tell(greeting("n2", "forced", true, List.of("ours")));
+        assertThat(restart).succeedsWithin(TIMEOUT).isEqualTo("must forget");
+    }
+
+    private static ClusterJoiner.Greeting greeting(String node, String cluster, boolean hasData, List<String> former) {
+        var announcement = new Announcement(new NodeId(node), "127.0.0.1:2", cluster, "", 2, "", 1, 0);
+        return new ClusterJoiner.Greeting(announcement, false, 7404, 1, 1, hasData, former);
+    }
+
     private InetAddress resolve(String host) throws UnknownHostException {
         if (!names.containsKey(host)) {
             throw new UnknownHostException(host);
@@ -146,6 +179,21 @@ class ClusterJoinerTest {
             public void mustRestart() {}
 
             @Override
+            public boolean hasData() {
+                return hasData;
+            }
+
+            @Override
+            public void mayForce() {
+                restart.complete("may force");
+            }
+
+            @Override
+            public void mustForgetCluster() {
+                restart.complete("must forget");
+            }
+
+            @Override
             public void unreachableFrom(String seed) {
                 unreachableFrom.complete(seed);
             }
@@ -157,7 +205,7 @@ class ClusterJoinerTest {
         };
         var view = TopologyView.start(kit.system(), new ClusterFile(directory));
         var probe = new PortProbe(InetAddress.getLoopbackAddress(), "", this::resolve);
-        var search = new ClusterJoiner.Search(seeds, List.of(), Duration.ofMinutes(1), probe);
+        var search = new ClusterJoiner.Search(seeds, List.of(), Duration.ofMinutes(1), probe, isToForce);
         return kit.spawn(ClusterJoiner.create(N1, search, known, view, () -> isRemoved, listener));
     }
 }

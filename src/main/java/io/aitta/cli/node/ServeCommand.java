@@ -129,6 +129,17 @@ public final class ServeCommand implements Callable<Integer> {
     private boolean relocated;
 
     @Option(
+            names = "--force-new-cluster",
+            arity = "0..1",
+            fallbackValue = "on",
+            paramLabel = "NODE",
+            description =
+                    "After most disks are lost for good: make a new cluster from this node's data. Writes that only"
+                            + " the others had are lost. It acts once, and only if no other node runs with its data. With NODE, all"
+                            + " other nodes ignore it. See docs/RECOVERY.md.")
+    private String forceNewCluster;
+
+    @Option(
             names = "--zone",
             paramLabel = "Z",
             description = "The zone of the node. The replicas of a partition are spread over zones.")
@@ -195,6 +206,7 @@ public final class ServeCommand implements Callable<Integer> {
                 "--seeds",
                 seeds.isEmpty() ? null : seeds.stream().map(String::strip).toList());
         flags.put("--relocated", relocated ? "on" : null);
+        flags.put("--force-new-cluster", forceNewCluster);
         flags.put("--zone", zone);
         flags.put("--weight", weight);
         flags.values().removeIf(Objects::isNull);

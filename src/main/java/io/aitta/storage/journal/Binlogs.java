@@ -16,6 +16,8 @@ public class Binlogs {
     /** The configuration paths of Pekko Persistence plugins. */
     public record Plugins(String journal, String snapshotStore) {}
 
+    private static final long REPLAY_BYTES = 4 << 20;
+
     private final Journal journal;
 
     Binlogs(Journal journal) {
@@ -38,6 +40,29 @@ public class Binlogs {
             String persistenceId, long fromSequence, long toSequence, long maxBytes) {
         var reader = journal.of(persistenceId).reader();
         return journal.readers().submit(() -> reader.events(persistenceId, fromSequence, toSequence, maxBytes));
+    }
+
+    /**
+     * Replays a binlog whose actor is not running. Blocks.
+     *
+     * @throws java.util.concurrent.CompletionException if it cannot be read
+     */
+    public BinlogState replay(String persistenceId) {
+        var reader = journal.of(persistenceId).reader();
+        var state = journal.readers()
+                .submit(() -> reader.newestSnapshot(persistenceId))
+                .toCompletableFuture()
+                .join()
+                .map(checkpoint -> BinlogCodec.decodeState(checkpoint.payload()))
+                .orElseGet(BinlogState::new);
+        List<EventRow> rows;
+        do {
+            rows = read(persistenceId, state.sequenceNumber() + 1, Long.MAX_VALUE, REPLAY_BYTES)
+                    .toCompletableFuture()
+                    .join();
+            rows.forEach(row -> state.evolve(BinlogCodec.decodeEvent(row.payload())));
+        } while (!rows.isEmpty());
+        return state;
     }
 
     /** False if the binlogs are on a database server, so that purging them frees no space on this node. */

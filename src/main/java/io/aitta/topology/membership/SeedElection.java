@@ -66,7 +66,12 @@ public final class SeedElection {
             int members,
             String oldest,
             long sentAt,
-            long responses) {}
+            long responses) {
+        /** As if the sender remembered no cluster and had joined none. */
+        public Announcement withoutCluster() {
+            return new Announcement(node, address, "", vote, 0, "", sentAt, responses);
+        }
+    }
 
     /** What a connection attempt has shown about the cluster port of a silent node. */
     public enum Port {

@@ -1,0 +1,226 @@
+package io.aitta.node;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.config.ConfigException;
+import io.aitta.config.DataDirectory;
+import io.aitta.config.DurableFile;
+import io.aitta.config.ResourceUnavailableException;
+import io.aitta.config.Settings;
+import io.aitta.orchestrator.ClusterFile;
+import io.aitta.partition.replica.StoppedReplicas;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.rules.ForcedTopology;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * {@code --force-new-cluster}: moves a surviving data directory to a new cluster, of which it is the only node.
+ *
+ * <pre>
+ *   look for other nodes with data --none--> restart --> write the {@link ForcedTopology} --> discard _meta, write cluster.bin
+ * </pre>
+ *
+ * Writing the topology is the decision: after a crash, the next start completes the rest, with or without the option.
+ * The orchestrator then fills the empty {@code _meta}, and recovers the partitions as for {@code aitta partition recover}.
+ * The new cluster has another id, which fences the nodes of the old one.
+ *
+ * <p>The option acts once. After that, and on an empty directory, a marker file disables it until the node has been started
+ * without it.
+ */
+final class ForcedRecovery {
+    private static final Logger LOG = LoggerFactory.getLogger(ForcedRecovery.class);
+    private static final String MARKER = "force-new-cluster.used";
+    private static final String REPORT = "force-new-cluster.txt";
+
+    private final DataDirectory directory;
+    private final NodeId self;
+    private final ClusterFile file;
+    private final Path marker;
+    private final boolean isRequested;
+
+    /** @throws ConfigException if the setting is invalid */
+    ForcedRecovery(Settings settings, DataDirectory directory) {
+        this.directory = directory;
+        self = directory.identity().nodeId();
+        file = new ClusterFile(directory.path());
+        marker = directory.path().resolve(MARKER);
+        isRequested = isRequested(settings.section("aitta.node").string("force-new-cluster"));
+    }
+
+    private boolean isRequested(String setting) {
+        if (Set.of("off", "false", "no").contains(setting)) {
+            return false;
+        }
+        try {
+            if (Set.of("on", "true", "yes").contains(setting) || new NodeId(setting).equals(self)) {
+                return true;
+            }
+        } catch (IllegalArgumentException illegal) {
+            throw new ConfigException(
+                    "--force-new-cluster takes no value, or the id of the surviving node: " + illegal.getMessage(),
+                    illegal);
+        }
+        LOG.info("--force-new-cluster is for node {}, and has no effect on node {}", setting, self);
+        return false;
+    }
+
+    /**
+     * Completes an interrupted recovery, and maintains the marker. Call it at each start, before the node reads its cluster.
+     *
+     * @return whether a new cluster is to be forced
+     * @throws ResourceUnavailableException if it is, but the directory cannot be used for that
+     */
+    boolean isDue(NodeStorage storage) {
+        var known = file.knownCluster().map(KnownCluster::clusterId);
+        var last = file.cachedTopology();
+        if (known.isPresent()
+                && last.isPresent()
+                && last.get().formerClusterIds().contains(known.get())) {
+            complete(last.get(), storage);
+        } else if (isRequested && Files.exists(marker)) {
+            LOG.warn(
+                    "--force-new-cluster has no effect, because it was already set at the last start. Remove it. To use it"
+                            + " again, start the node once without it, or delete {}",
+                    marker);
+        } else if (isRequested && !storage.hasData()) {
+            LOG.info("--force-new-cluster has no effect, because this node has no data");
+            write(marker, "");
+        } else if (isRequested) {
+            requireUsable(last.filter(topology -> known.equals(Optional.of(topology.clusterId()))), storage);
+            LOG.warn("--force-new-cluster: this node first checks that no other node is running with its data");
+            return true;
+        }
+        if (!isRequested) {
+            delete(marker);
+        }
+        return false;
+    }
+
+    private void requireUsable(Optional<Topology> last, NodeStorage storage) {
+        String incarnation = directory.identity().incarnation();
+        if (storage.isScratch()) {
+            throw unusable("its store or journal is corrupt");
+        } else if (last.isEmpty()) {
+            throw unusable("its topology.bin is missing or corrupt");
+        } else if (last.get().node(self).isEmpty() || last.get().isFenced(self, incarnation)) {
+            throw unusable("its cluster has removed it");
+        }
+    }
+
+    private ResourceUnavailableException unusable(String why) {
+        return new ResourceUnavailableException("no cluster can be forced from " + directory.path() + ", because " + why
+                + ". Use another surviving node, 'aitta backup salvage', or a backup");
+    }
+
+    /**
+     * Forces the new cluster. No replica may be running.
+     *
+     * @param contacts the cluster endpoints at which former nodes may be told of it
+     */
+    void force(NodeStorage storage, Set<String> contacts) {
+        var cached = file.cachedTopology();
+        requireUsable(cached, storage);
+        Topology last = cached.orElseThrow();
+        var ends = storage.stoppedReplicas().ends(id -> initialSlotsOf(id, last));
+        var slots = new TreeMap<PartitionId, SlotRange>();
+        ends.forEach((id, end) -> slots.put(id, end.slots()));
+        ForcedTopology forced;
+        try {
+            forced = ForcedTopology.of(
+                    new ForcedTopology.Survivor(self, last, slots, contacts),
+                    UUID.randomUUID().toString(),
+                    System.currentTimeMillis());
+        } catch (IllegalArgumentException contradiction) {
+            throw unusable(contradiction.getMessage());
+        }
+        List<String> report = report(last, forced, ends);
+        write(directory.path().resolve(REPORT), String.join("\n", report) + "\n");
+        file.cacheTopology(forced.topology());
+        report.forEach(LOG::warn);
+        complete(forced.topology(), storage);
+    }
+
+    /** Only a partition that was created with its table has a log from the first entry on. */
+    private static Optional<SlotRange> initialSlotsOf(PartitionId id, Topology topology) {
+        if (id.equals(PartitionId.META) || topology.partition(id.sibling(0)).isEmpty()) {
+            return Optional.empty();
+        }
+        int roots = (int) topology.partitionsOf(id.table()).stream()
+                .filter(partition -> !partition.message().hasParent())
+                .count();
+        return Optional.of(id.partition() < roots ? SlotRange.evenPart(id.partition(), roots) : SlotRange.ALL);
+    }
+
+    /** Each step can be repeated. */
+    private void complete(Topology forced, NodeStorage storage) {
+        storage.stoppedReplicas().drop(PartitionId.META);
+        // It would keep the new _meta from bootstrapping.
+        delete(Rebuild.lastFileIn(directory.path()));
+        write(marker, "");
+        file.replaceCluster(KnownCluster.of(forced));
+    }
+
+    private List<String> report(Topology last, ForcedTopology forced, Map<PartitionId, StoppedReplicas.End> ends) {
+        var lines = new ArrayList<String>();
+        lines.add("Node " + self + " has forced the new cluster "
+                + forced.topology().clusterId() + " from epoch "
+                + last.epoch() + " of cluster " + last.clusterId() + ". Later changes of tables and users are lost, and"
+                + " so are stored scripts. This report is in "
+                + directory.path().resolve(REPORT));
+        for (PartitionInfo partition : forced.topology().partitions()) {
+            PartitionId id = partition.id();
+            if (!id.equals(PartitionId.META)) {
+                var end = Optional.ofNullable(forced.sources().get(id)).map(ends::get);
+                lines.add(id.table() + "/" + id.partition() + " (slots "
+                        + partition.slots().first() + " to "
+                        + partition.slots().last() + "): "
+                        + end.map(ForcedRecovery::kept)
+                                .orElse("LOST, because this node has no replica of it. Its keys are unavailable until"
+                                        + " you drop the table and restore it from a backup"));
+            }
+        }
+        return lines;
+    }
+
+    private static String kept(StoppedReplicas.End end) {
+        return "kept up to log index " + end.lastIndex()
+                + (end.lastMillis() == 0
+                        ? ", without any write"
+                        : ", last written at " + Instant.ofEpochMilli(end.lastMillis()))
+                + ". Any later write is lost";
+    }
+
+    private static void write(Path file, String text) {
+        try {
+            DurableFile.replace(file, text.getBytes(UTF_8));
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot write " + file + ": " + e.getMessage(), e);
+        }
+    }
+
+    private static void delete(Path file) {
+        try {
+            Files.deleteIfExists(file);
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot delete " + file + ": " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,116 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.EffectsCodec;
+import io.aitta.kv.SlotRanges;
+import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.Effects;
+import io.aitta.raft.Command;
+import io.aitta.raft.Entry;
+import io.aitta.raft.LogIndex;
+import io.aitta.storage.journal.BinlogState;
+import io.aitta.storage.journal.Binlogs;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import io.aitta.storage.rocksdb.Store;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/** The data of a node's replicas while none of them runs. All methods block. */
+public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
+    /**
+     * A replica once it has applied its whole log, committed or not.
+     *
+     * @param lastMillis the time of its last write; 0 if there was none
+     */
+    public record End(SlotRange slots, long lastIndex, long lastMillis) {}
+
+    /** The partitions of which the journal has a binlog of this node. */
+    public Set<PartitionId> withBinlogs() {
+        String prefix = ReplicaLog.persistenceIdPrefix(self);
+        return binlogs.persistenceIds().stream()
+                .filter(id -> id.startsWith(prefix))
+                .map(id -> PartitionId.parse(id.substring(prefix.length())))
+                .collect(Collectors.toSet());
+    }
+
+    /** Removes a replica's binlog and rows, durably. */
+    public void drop(PartitionId id) {
+        binlogs.drop(ReplicaLog.persistenceId(self, id)).toCompletableFuture().join();
+        store.drop(id);
+        store.flush();
+    }
+
+    /**
+     * The replicas that have data, with the children that their logs split off.
+     *
+     * @param initialSlots the slots of a partition before its first entry; empty if the partition is not of interest
+     */
+    public Map<PartitionId, End> ends(Function<PartitionId, Optional<SlotRange>> initialSlots) {
+        var ids = new TreeSet<>(withBinlogs());
+        ids.addAll(store.partitions());
+        var ends = new TreeMap<PartitionId, End>();
+        // In the order of ids, so that a child's own data replaces what its parent's log says of it.
+        ids.forEach(id -> initialSlots.apply(id).ifPresent(slots -> addEnd(id, slots, ends)));
+        return ends;
+    }
+
+    private void addEnd(PartitionId id, SlotRange initialSlots, Map<PartitionId, End> ends) {
+        var applied = store.find(id).map(ReplicaStore::applyState).orElse(ApplyStateRecord.getDefaultInstance());
+        if (applied.getLeaving()) {
+            return;
+        }
+        var end = new End(
+                applied.getAppliedIndex() > 0 ? SlotRanges.of(applied) : initialSlots,
+                applied.getAppliedIndex(),
+                applied.getTimestampMillis());
+        BinlogState state = binlogs.replay(ReplicaLog.persistenceId(self, id));
+        var log = state.durable().log();
+        var index = new LogIndex(applied.getAppliedIndex());
+        // Otherwise the store has a snapshot that replaces the log.
+        boolean continuesStore = log.covers(index) && log.termAt(index).value() == applied.getAppliedTerm();
+        while (continuesStore && end.lastIndex() < log.lastIndex().value()) {
+            for (Entry entry : entriesFrom(new LogIndex(end.lastIndex() + 1), id, state)) {
+                end = after(entry, id, end, ends);
+            }
+        }
+        if (end.lastIndex() > 0) {
+            ends.put(id, end);
+        }
+    }
+
+    private List<Entry> entriesFrom(LogIndex first, PartitionId id, BinlogState state) {
+        long row = state.rowOf(first);
+        var rows = binlogs.read(ReplicaLog.persistenceId(self, id), row, row, Long.MAX_VALUE)
+                .toCompletableFuture()
+                .join();
+        var entries = state.entriesOf(rows, first, state.durable().log().lastIndex());
+        if (entries.isEmpty()) {
+            throw new IllegalStateException("the binlog of " + id + " lacks entry " + first);
+        }
+        return entries;
+    }
+
+    private static End after(Entry entry, PartitionId id, End before, Map<PartitionId, End> children) {
+        long index = entry.index().value();
+        if (!(entry.command() instanceof Command.Data data)) {
+            return new End(before.slots(), index, before.lastMillis());
+        }
+        Effects effects = EffectsCodec.decode(data.batch());
+        SlotRange slots = before.slots();
+        if (effects.hasSplit()) {
+            SlotRange departing = SlotRanges.decode(effects.getSplit().getSlots());
+            children.put(
+                    id.sibling(effects.getSplit().getChild()), new End(departing, index, effects.getTimestampMillis()));
+            slots = new SlotRange(slots.first(), departing.first() - 1);
+        }
+        return new End(slots, index, effects.getTimestampMillis());
+    }
+}

@@ -1,0 +1,141 @@
+package io.aitta.topology.rules;
+
+import static io.aitta.topology.rules.AdminRequests.drainNode;
+import static io.aitta.topology.rules.TopologyDriver.id;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.v1.TableOptions;
+import io.aitta.topology.Halving;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.TopologyCommand.RegisterNode;
+import io.aitta.topology.balancer.Planner;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Random;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class ForcedTopologyTest {
+    private static final NodeId N4 = id("n4");
+    private static final SlotRange LOWER = SlotRange.evenPart(0, 2);
+
+    private final TopologyDriver cluster = new TopologyDriver("n1", "n2", "n3");
+
+    /** The survivor, n4, has no replica of _meta. */
+    @BeforeEach
+    void createTable() {
+        cluster.accept(new RegisterNode(TopologyStateTest.node("n4", 1)));
+        cluster.accept(AdminRequests.createTable(
+                "t", OptionalInt.of(2), OptionalInt.of(3), TableOptions.getDefaultInstance()));
+    }
+
+    @Test
+    void theSurvivorAloneHoldsMetaAndWhatItHasDataOf() {
+        cluster.accept(drainNode(N4, Optional.empty()));
+        Topology old = cluster.topology();
+        Topology forced = force(old, Map.of(t(0), LOWER)).topology();
+
+        assertThat(forced.clusterId()).isEqualTo("new");
+        assertThat(forced.formerClusterIds()).containsExactly(old.clusterId());
+        assertThat(forced.epoch().value()).isEqualTo(old.epoch().value() + ForcedTopology.SKIPPED_EPOCHS);
+        assertThat(forced.nodes()).extracting(NodeInfo::id).containsExactly(ForcedTopology.LOST, N4);
+        assertThat(forced.node(N4).orElseThrow().takesReplicas()).isTrue();
+        assertThat(forced.partition(PartitionId.META).orElseThrow().initialVoters())
+                .containsExactly(N4);
+        assertThat(forced.partition(t(0)).orElseThrow())
+                .matches(PartitionInfo::recovering)
+                .matches(partition -> partition.voters().equals(List.of(N4)));
+        assertThat(forced.hasLostAllReplicas(forced.partition(t(1)).orElseThrow()))
+                .isTrue();
+        assertThat(forced.table("t").orElseThrow().message().getRecoveries()).isOne();
+        assertThat(forced.removed())
+                .extracting(RemovedNodeRecord::getClusterEndpoint)
+                .containsExactly(cluster.node("n1").message().getClusterEndpoint(), "", "");
+        assertThat(TopologyCodec.decode(TopologyCodec.encode(forced))).isEqualTo(forced);
+    }
+
+    @Test
+    void aFormerIdJoinsAsNewAndGetsReplicasButNoneOfALostPartition() {
+        Topology forced = force(cluster.topology(), Map.of(t(0), LOWER)).topology();
+        var empty = NodeInfo.unregistered(id("n1"), "empty", "n1", 1, 2, 3, "z", 1);
+        var recovered = forced.toBuilder()
+                .update(t(0), partition -> partition.withRecovering(false))
+                .build();
+        Topology grown = Topologies.after(recovered, new RegisterNode(empty));
+        assertThat(Planner.plan(grown, new Planner.Conditions(Set.of(N4, id("n1")), Set.of()))
+                        .moves())
+                .extracting(move -> move.partition())
+                .containsExactly(t(0));
+    }
+
+    @Test
+    void aReplicaThatHasMissedASplitIsTheSourceOfTheChild() {
+        var next = cluster.topology().toBuilder();
+        next.split(t(0));
+        next.split(t(2));
+        var forced = force(next.build(), Map.of(t(0), LOWER));
+        assertThat(forced.sources()).isEqualTo(Map.of(t(0), t(0), t(2), t(0), t(3), t(0)));
+    }
+
+    /** The topology and each replica stop at their own points of a random series of splits, and any replica may be missing. */
+    @Test
+    void everySlotThatTheSurvivorHasIsKeptHoweverFarItsTopologyIsBehind() {
+        for (int seed = 0; seed < 200; seed++) {
+            var random = new Random(seed);
+            var history = new ArrayList<>(List.of(cluster.topology()));
+            for (int i = 0; i < 5; i++) {
+                var next = history.get(i).toBuilder();
+                next.split(t(random.nextInt(2 + i)));
+                history.add(next.build());
+            }
+            var slots = new HashMap<PartitionId, SlotRange>();
+            for (int number = 0; number < 7; number++) {
+                var id = t(number);
+                var then = history.get(random.nextInt(history.size())).partition(id);
+                then.ifPresent(partition -> slots.put(id, partition.slots()));
+            }
+
+            var forced = force(history.get(random.nextInt(history.size())), slots);
+
+            assertThat(forced.sources())
+                    .as("seed " + seed)
+                    .containsKeys(slots.keySet().toArray(PartitionId[]::new));
+            forced.sources().forEach((id, source) -> assertThat(slots.get(source)
+                            .contains(forced.topology()
+                                    .partition(id)
+                                    .orElseThrow()
+                                    .slots()))
+                    .isTrue());
+        }
+    }
+
+    @Test
+    void slotsThatASnapshotHasTakenAwayAreLostAndNotEmpty() {
+        var forced = force(cluster.topology(), Map.of(t(0), Halving.lowerHalf(LOWER)));
+        PartitionInfo child = forced.topology().partition(t(2)).orElseThrow();
+        assertThat(child.slots()).isEqualTo(Halving.upperHalf(LOWER));
+        assertThat(forced.topology().hasLostAllReplicas(child)).isTrue();
+        assertThat(forced.topology().splitting()).isEmpty();
+    }
+
+    private PartitionId t(int partition) {
+        return cluster.id("t", partition);
+    }
+
+    private ForcedTopology force(Topology last, Map<PartitionId, SlotRange> slots) {
+        var contacts = Set.of(cluster.node("n1").message().getClusterEndpoint());
+        return ForcedTopology.of(new ForcedTopology.Survivor(N4, last, slots, contacts), "new", 0);
+    }
+}

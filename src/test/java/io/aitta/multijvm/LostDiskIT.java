@@ -12,10 +12,12 @@ import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.SplitTableRequest;
 import java.io.IOException;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -47,7 +49,7 @@ class LostDiskIT {
             load.awaitProgress();
             Path disk = takeDiskOf(victim);
             cluster.begin(victim);
-            Probes.awaitFailure(victim, "/ready", "had the only replica of single/0");
+            awaitNotReady(victim, "had the only replica of single/0");
             awaitOutput(shell, "single/0 has lost all its replicas", "check");
             stage.say("%s waits, because it had the only replica of a table", victim);
 
@@ -124,8 +126,8 @@ class LostDiskIT {
         cluster.begin(first);
         cluster.begin(survivor);
         cluster.begin(second, cluster.nodes(), ofSecond);
-        Probes.awaitFailure(second, "/ready", "restart one surviving node with --force-new-cluster");
-        Probes.awaitFailure(first, "/ready", "restart one surviving node with --force-new-cluster");
+        awaitNotReady(second, "restart one surviving node with --force-new-cluster");
+        awaitNotReady(first, "restart one surviving node with --force-new-cluster");
 
         first.kill();
         survivor.kill();
@@ -181,6 +183,13 @@ class LostDiskIT {
         node.kill();
         Directories.delete(node.dataDir());
         Files.move(disk, node.dataDir());
+    }
+
+    private static void awaitNotReady(NodeProcess node, String reason) {
+        Supplier<String> response =
+                () -> node.get("/ready").map(HttpResponse::body).orElse("no response");
+        Await.until(() -> node + " says '" + reason + "': " + response.get(), LIMIT, () -> response.get()
+                .contains(reason));
     }
 
     private static void awaitExit(NodeProcess node, String message) {

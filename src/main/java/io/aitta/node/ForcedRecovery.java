@@ -97,8 +97,8 @@ final class ForcedRecovery {
             complete(last.get(), storage);
         } else if (isRequested && Files.exists(marker)) {
             LOG.warn(
-                    "--force-new-cluster has no effect, because it was already set at the last start. Remove it. To use it"
-                            + " again, start the node once without it, or delete {}",
+                    "--force-new-cluster acts only once, and is ignored from now on: remove it. To use it again, start the"
+                            + " node once without it, or delete {}",
                     marker);
         } else if (isRequested && !storage.hasData()) {
             LOG.info("--force-new-cluster has no effect, because this node has no data");

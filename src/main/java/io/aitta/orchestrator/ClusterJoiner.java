@@ -412,8 +412,13 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
 
     private void joinIfBetter(Announcement other) {
         var members = members();
-        boolean isElsewhere =
-                other.members() > 0 && !members.containsKey(other.address()) && !members.containsKey(other.oldest());
+        var here = new HashSet<>(members.keySet());
+        if (clusterId().isEmpty()) {
+            // A restarted member would not join this node, which knows no cluster, and so never replace its former
+            // process.
+            cluster.state().getUnreachable().forEach(member -> here.remove(textOf(member.address())));
+        }
+        boolean isElsewhere = other.members() > 0 && !here.contains(other.address()) && !here.contains(other.oldest());
         if (isElsewhere
                 && !hasMajority()
                 && SeedElection.isBetter(other, clusterId(), members.size(), oldestOf(members))) {

@@ -160,7 +160,7 @@ class LostDiskIT {
         keys.forEach(
                 key -> assertThat(table.get(key).await().orElseThrow().utf8()).isEqualTo(key));
         survivor.restart();
-        assertThat(survivor.log()).contains("--force-new-cluster has no effect, because it was already set");
+        assertThat(survivor.log()).containsOnlyOnce("has forced the new cluster");
         assertThat(cluster.topologyOf(survivor).orElseThrow().getClusterId()).isEqualTo(clusterId);
         assertThat(shell.run("wait-healthy", "--timeout", "2m").status()).isZero();
     }

@@ -174,7 +174,7 @@ final class CheckRules {
                 CHECK_VERDICT_CRITICAL,
                 CHECK_KIND_MINORITY,
                 view.warning() + ". If they are down, start them. Only if they are lost for good, see 'aitta partition"
-                        + " recover --help' and 'Quorum lost' in docs/TROUBLESHOOTING.md");
+                        + " recover --help' and docs/RECOVERY.md");
         view.reached().stream().filter(cluster.faults()::containsKey).forEach(this::fault);
     }
 

@@ -148,8 +148,10 @@ class LostDiskIT {
         cluster.begin(first, cluster.nodes(), FORCE);
         awaitExit(first, "which was replaced by cluster");
         Directories.delete(first.dataDir());
+        assertThat(shell.run("--timeout", "1m", "table", "drop", "single", "--yes")
+                        .status())
+                .isZero();
         cluster.begin(first);
-        client.admin().dropTable(DropTableRequest.newBuilder().setName("single").build());
         cluster.awaitReady(cluster.nodes());
         commands.awaitSettled();
         awaitOutput(shell, "3 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");

@@ -2,7 +2,7 @@
 {{- if eq (trimSuffix "/" .Values.restore.location) (trimSuffix "/" .Values.backup.location) }}
 {{- fail "backup.location must differ from restore.location: a backup of the half-restored cluster would become the newest one there" }}
 {{- end }}
-{{- $command := list "/bin/sh" "-c" "aitta wait-healthy --timeout 30m && exec aitta restore \"$@\"" "restore" .Values.restore.location -}}
+{{- $command := list "/bin/sh" "-c" "aitta wait-healthy --timeout 10m && exec aitta restore \"$@\"" "restore" .Values.restore.location -}}
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -252,6 +252,9 @@ class ChartTest {
         StartCommands.check(backup.subList(1, backup.size()));
         var restore = texts(objects.get("Job shop-restore").findValue("command"));
         assertThat(restore).endsWith("restore", "s3://backups/old", "--until", "3");
+        StartCommands.check(restore.subList(3, restore.size()));
+        StartCommands.check(
+                List.of(restore.get(2).replaceAll("^aitta | &&.*", "").split(" ")));
         assertThat(helm(EVERYTHING, "template", "shop", "--is-upgrade").succeeded())
                 .doesNotContain("shop-restore");
     }

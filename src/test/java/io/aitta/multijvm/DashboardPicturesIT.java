@@ -87,12 +87,12 @@ class DashboardPicturesIT {
             page.size(1360, 1400, false);
             page.prefer("light");
             page.open(DashboardIT.pageOf(cluster.node(1)));
-            page.await("said('#chart-cpu .value').endsWith('%') && all('#cluster-map .cell').length > 0");
+            page.await("said('#chart-cpu .value').endsWith('%') && all('#cluster-map .cell').length > 0", WATCHED);
             page.screenshot(PICTURES.resolve("dashboard.png"));
             phone.size(390, 1180, true);
             phone.prefer("light");
             phone.open(DashboardIT.pageOf(cluster.node(2)));
-            phone.await("said('#chart-cpu .value').endsWith('%') && all('#cluster-map .cell').length > 0");
+            phone.await("said('#chart-cpu .value').endsWith('%') && all('#cluster-map .cell').length > 0", WATCHED);
             phone.screenshot(PICTURES.resolve("dashboard-phone.png"));
             page.prefer("dark");
             page.click("#keys-prefix");

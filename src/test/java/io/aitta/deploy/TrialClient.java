@@ -123,6 +123,7 @@ public final class TrialClient {
         }
     }
 
+    @SuppressWarnings("deprecation") // SslOptions cannot read PEM.
     private static DefaultJedisClientConfig config(String user) throws IOException, GeneralSecurityException {
         var authorities = KeyStore.getInstance("PKCS12");
         authorities.load(null, null);

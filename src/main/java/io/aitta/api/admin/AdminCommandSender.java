@@ -1,7 +1,5 @@
 package io.aitta.api.admin;
 
-import com.google.protobuf.DiscardUnknownFieldsParser;
-import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.rpc.Code;
 import io.aitta.api.ApiException;
@@ -65,8 +63,7 @@ record AdminCommandSender(
     }
 
     /** Calls {@link #check} first. The stage fails with {@link ApiException} unless the command succeeds. */
-    CompletionStage<OrchestratorReply.Done> send(Message request, Call call) {
-        Message command = withoutUnknownFields(request);
+    CompletionStage<OrchestratorReply.Done> send(Message command, Call call) {
         if (command.getSerializedSize() > MAX_COMMAND_BYTES) {
             throw ApiException.of(
                     ErrorReason.REQUEST_TOO_LARGE,
@@ -74,15 +71,6 @@ record AdminCommandSender(
         }
         check(command);
         return orchestrator.apply(command, call.deadlineNanos()).thenApply(response -> done(response, call));
-    }
-
-    /** This node cannot check them, and those in a table's options would be stored in the topology. */
-    private static Message withoutUnknownFields(Message request) {
-        try {
-            return DiscardUnknownFieldsParser.wrap(request.getParserForType()).parseFrom(request.toByteString());
-        } catch (InvalidProtocolBufferException impossible) {
-            throw new IllegalStateException("a message cannot be read from its own bytes", impossible);
-        }
     }
 
     /** Like {@link #send}, for a change whose response is only the new epoch. */

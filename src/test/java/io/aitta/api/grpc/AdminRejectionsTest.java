@@ -364,20 +364,15 @@ class AdminRejectionsTest {
                                 .addLengthDelimited(ByteString.copyFrom(new byte[1_000_000]))
                                 .build())
                 .build();
-        var options = TableOptions.newBuilder().setMaxValueBytes(7);
-        var known = AlterTableRequest.newBuilder()
+        var request = AlterTableRequest.newBuilder()
                 .setName("default")
-                .setOptions(options)
-                .build();
-        open.admin.response = new OrchestratorReply.Done(3, 0);
+                .setOptions(TableOptions.newBuilder().setMaxValueBytes(7).setUnknownFields(unknown));
+        int submitted = open.admin.submitted.size();
 
-        call(known.toBuilder()
-                .setUnknownFields(unknown)
-                .setOptions(options.setUnknownFields(unknown))
-                .build());
-
-        assertThat(open.admin.submitted.get(open.admin.submitted.size() - 1).toByteArray())
-                .isEqualTo(known.toByteArray());
+        rejected(() -> call(request.build()))
+                .with(Code.INVALID_ARGUMENT, "BAD_FIELD")
+                .saying("no field 999");
+        assertThat(open.admin.submitted).hasSize(submitted);
     }
 
     @Test

@@ -125,7 +125,8 @@ class NodeServiceTest {
             comesAndGoes(cluster.node(new NodeId("n%03d".formatted(number))).orElseThrow());
         }
         var first = cluster.node(new NodeId("n005")).orElseThrow();
-        comesAndGoes(first);
+        comesAndGoes(new NodeInfo(
+                first.record().toBuilder().setIncarnation("another directory").build()));
         assertThat(NodeService.removedNodes(view.current(), messages.current()))
                 .extracting(Node::getId)
                 .as("the last ten, each once")

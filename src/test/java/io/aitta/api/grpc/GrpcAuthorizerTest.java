@@ -66,6 +66,7 @@ class GrpcAuthorizerTest {
             "Admin/ListTables",
             "Admin/ListNodes",
             "Admin/DescribeNode",
+            "Admin/GetUpgradeStatus",
             "Admin/GetTopology",
             "Admin/DiffTopology",
             "Admin/WatchTopology");

@@ -65,7 +65,8 @@ class CheckCommandTest extends SingleNodeFixture {
                         {"verdict":"CHECK_VERDICT_HEALTHY","epoch":"50","partitions":2,"replicas":6,"findings":[],\
                         "findings_left_out":0,"nodes":[{"node":"n1","state":"NODE_STATE_UNSPECIFIED",\
                         "responded":true,"epoch":"50","clock_ahead_millis":"-3","clock_uncertainty_millis":"1",\
-                        "disks":[{"path":"/data","free_bytes":"5","total_bytes":"10","reserve_bytes":"0","full":false}]}]}
+                        "disks":[{"path":"/data","free_bytes":"5","total_bytes":"10","reserve_bytes":"0","full":false}],\
+                        "certificates":[]}]}
                         """);
     }
 

@@ -115,6 +115,7 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
         return Topology.newBuilder()
                 .setEpoch(changes.getEpoch())
                 .setClusterId(changes.getClusterId())
+                .addAllFormerClusterIds(changes.getFormerClusterIdsList())
                 .setClusterVersion(changes.getClusterVersion())
                 .setOrchestratorNode(changes.getOrchestratorNode())
                 .setBalancingPaused(changes.getBalancingPaused())

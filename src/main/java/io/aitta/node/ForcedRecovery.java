@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  * The orchestrator then fills the empty {@code _meta}, and recovers the partitions as for {@code aitta partition recover}.
  * The new cluster has another id, which fences the nodes of the old one.
  *
- * <p>The option acts once. After that, and on an empty directory, a marker file disables it until the node has been started
+ * <p>The option acts once. After that, after a rejection, and on an empty directory, a marker file disables it until the node has been started
  * without it.
  */
 final class ForcedRecovery {
@@ -112,6 +112,11 @@ final class ForcedRecovery {
             delete(marker);
         }
         return false;
+    }
+
+    /** Call it if the option is rejected. Otherwise automatic restarts would retry it until the other nodes happen to be down. */
+    void disable() {
+        write(marker, "");
     }
 
     private void requireUsable(Optional<Topology> last, NodeStorage storage) {

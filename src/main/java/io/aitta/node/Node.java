@@ -245,7 +245,7 @@ final class Node implements AutoCloseable {
         preparation.accept(storage);
         var forcing = Optional.of(forced).filter(recovery -> recovery.isDue(storage));
         hadData = storage.hasData();
-        hasOrphanedBinlogs = storage.hasOrphanedBinlogs();
+        hasOrphanedBinlogs = storage.markOrphanedBinlogs();
         if (hasOrphanedBinlogs) {
             replicas.suspend();
         }
@@ -554,6 +554,7 @@ final class Node implements AutoCloseable {
 
             @Override
             public void rejected(String message) {
+                forcing.ifPresent(ForcedRecovery::disable);
                 lifecycle.leave(new End.Rejected(message));
             }
 
@@ -632,7 +633,17 @@ final class Node implements AutoCloseable {
     /** Until the cluster has accepted this data directory, the former one may return, and need its binlogs. */
     private void dropOrphanedBinlogsIfRegistered() {
         boolean isAccepted = placements.isRegistered(self) || placements.isHeldBy(self, PartitionId.META);
-        if (hasOrphanedBinlogs && isAccepted && !lifecycle.isStopping()) {
+        if (!hasOrphanedBinlogs || !isAccepted || lifecycle.isStopping()) {
+            return;
+        }
+        if (placements.initialVotersOf(PartitionId.META, self).isPresent()) {
+            lifecycle.leave(
+                    new End.Rejected(
+                            "the journal has binlogs of node " + self + ", but the data directory "
+                                    + directory.path()
+                                    + " is new, and no other node has their cluster. If its volume is not mounted,"
+                                    + " mount it: nothing is lost. To begin a new cluster, use an empty aitta.journal.dir or database"));
+        } else {
             lifecycle.leave(new End.Restart(
                     "it must drop the binlogs of its former data directory",
                     storage ->

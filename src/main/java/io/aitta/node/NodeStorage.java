@@ -45,6 +45,8 @@ final class NodeStorage implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeStorage.class);
 
     /** Files are set aside in a subdirectory, because their directory may be a mount point, which cannot be renamed. */
+    private static final String ORPHANED = "orphaned-binlogs";
+
     private static final String SET_ASIDE_PREFIX = "discarded-";
 
     private final Settings settings;
@@ -119,10 +121,29 @@ final class NodeStorage implements AutoCloseable {
      * Whether the journal has outlived a former data directory of this node, in PostgreSQL or on a disk of its own. A
      * directory starts no replica before it has stored its cluster.
      */
-    boolean hasOrphanedBinlogs() {
-        return new ClusterFile(dataDir).knownCluster().isEmpty()
-                && store.partitions().isEmpty()
+    private boolean hasOrphanedBinlogs() {
+        boolean isNew = new ClusterFile(dataDir).knownCluster().isEmpty()
+                && store.partitions().isEmpty();
+        return (isNew || Files.exists(dataDir.resolve(ORPHANED)))
                 && !stoppedReplicas().withBinlogs().isEmpty();
+    }
+
+    /**
+     * Returns {@link #hasOrphanedBinlogs}, and makes that durable: a node stores its cluster before it may drop them. Call it at
+     * each start, before any replica runs.
+     */
+    boolean markOrphanedBinlogs() {
+        boolean areOrphaned = hasOrphanedBinlogs();
+        try {
+            if (areOrphaned) {
+                DurableFile.replace(dataDir.resolve(ORPHANED), new byte[0]);
+            } else if (Files.deleteIfExists(dataDir.resolve(ORPHANED))) {
+                DurableFile.syncDirectory(dataDir);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot write to " + dataDir + ": " + e.getMessage(), e);
+        }
+        return areOrphaned;
     }
 
     /** The directories that the node writes to. */

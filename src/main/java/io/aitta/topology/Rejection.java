@@ -27,8 +27,8 @@ public record Rejection(ErrorReason reason, String message, Optional<String> fie
     /** For a node that is to force a new cluster, while another one runs with its data. */
     public static String notTheOnlySurvivor(NodeId other, String address) {
         return "--force-new-cluster is rejected, because node " + other + " is running with its data at " + address
-                + ". Start this node without the option. If the cluster has lost its majority for good, stop all other"
-                + " nodes that have data, and use the option on one node only";
+                + ". The option is now ignored until this node has been started without it. If the cluster has lost its"
+                + " majority for good, do that, stop all other nodes that have data, and use the option on one node only";
     }
 
     /** {@link ErrorReason#OTHER_CLUSTER} in a sentence. */

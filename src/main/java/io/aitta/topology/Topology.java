@@ -197,11 +197,7 @@ public final class Topology {
 
     /** The ids of the clusters that this one has replaced by {@code --force-new-cluster}. */
     public List<String> formerClusterIds() {
-        return removed.stream()
-                .map(RemovedNodeRecord::getFormerClusterId)
-                .filter(id -> !id.isEmpty())
-                .distinct()
-                .toList();
+        return otherFields.getFormerClusterIdsList();
     }
 
     /** Whether a data directory is among the {@link #removed} ones. */

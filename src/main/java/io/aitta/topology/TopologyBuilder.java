@@ -84,6 +84,12 @@ public final class TopologyBuilder {
         return this;
     }
 
+    /** Remembers the base's cluster as one that was replaced. Build the result with another cluster id. */
+    public TopologyBuilder replaceCluster() {
+        otherFields.addFormerClusterIds(base.clusterId());
+        return this;
+    }
+
     /**
      * Removes a node that stays with the base's cluster when a new one is forced.
      *
@@ -94,7 +100,6 @@ public final class TopologyBuilder {
                 .setNode(id.value())
                 .setIncarnation(nodes.remove(id).incarnation())
                 .setRemovedEpoch(base.epoch().next().value())
-                .setFormerClusterId(base.clusterId())
                 .setClusterEndpoint(clusterEndpoint)
                 .build());
         return this;

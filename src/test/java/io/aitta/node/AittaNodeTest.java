@@ -120,6 +120,48 @@ class AittaNodeTest {
         }
     }
 
+    @Test
+    @Tag("slow")
+    void aJournalSurvivesAStartWithoutItsDataDirectory() throws Exception {
+        var builder = AittaNode.builder()
+                .set("aitta.node.id", "alone")
+                .set("aitta.journal.dir", dir.resolve("journal").toString());
+        try (var node = start(builder.dataDir(dir.resolve("volume"))).awaitReady(TIMEOUT);
+                var client = clientOf(node)) {
+            client.table("default").set("greeting", "hello").await();
+        }
+        // The second time, the empty directory has stored a new cluster.
+        for (int attempt = 0; attempt < 2; attempt++) {
+            var unmounted = start(builder.dataDir(dir.resolve("mount point")));
+            assertThatThrownBy(() -> unmounted.awaitReady(TIMEOUT).close())
+                    .hasMessageContaining("If its volume is not mounted");
+        }
+        try (var node = start(builder.dataDir(dir.resolve("volume"))).awaitReady(TIMEOUT);
+                var client = clientOf(node)) {
+            assertThat(greeting(client)).isEqualTo("hello");
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void aRejectedForceIsNotRepeatedAtTheNextStart() throws Exception {
+        var builder = AittaNode.builder().dataDir(dir);
+        var first = start(builder).awaitReady(TIMEOUT);
+        try (first;
+                var second =
+                        start(AittaNode.builder().set("aitta.node.id", "second").seeds(first.clusterAddress()))) {
+            second.awaitReady(TIMEOUT);
+            first.close();
+
+            try (var forced = start(builder.seeds(second.clusterAddress()).set("aitta.node.force-new-cluster", "on"))) {
+                assertThatThrownBy(() -> forced.awaitReady(TIMEOUT)).hasMessageContaining("is running with its data");
+            }
+        }
+        assertThat(dir.resolve("force-new-cluster.used"))
+                .as("the marker that disables the option")
+                .exists();
+    }
+
     /** The ports are opened one after the other, so these starts fail at different stages. */
     @Test
     void aStartThatFailsNamesTheTakenPortAndReleasesEverything() throws Exception {

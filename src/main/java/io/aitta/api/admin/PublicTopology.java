@@ -20,6 +20,7 @@ final class PublicTopology {
         var message = io.aitta.proto.v1.Topology.newBuilder()
                 .setEpoch(topology.epoch().value())
                 .setClusterId(topology.clusterId())
+                .addAllFormerClusterIds(topology.formerClusterIds())
                 .setClusterVersion(topology.knownClusterVersion())
                 .setBalancingPaused(topology.moves().balancingPaused());
         var nodes = new LinkedHashMap<String, Node.Builder>();

@@ -29,6 +29,7 @@ public final class TopologyDiff {
                 .setEpoch(now.getEpoch())
                 .setBaseEpoch(base.getEpoch())
                 .setClusterId(now.getClusterId())
+                .addAllFormerClusterIds(now.getFormerClusterIdsList())
                 .setClusterVersion(now.getClusterVersion())
                 .setOrchestratorNode(now.getOrchestratorNode())
                 .setBalancingPaused(now.getBalancingPaused());

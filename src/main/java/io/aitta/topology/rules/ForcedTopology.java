@@ -57,7 +57,7 @@ public record ForcedTopology(Topology topology, Map<PartitionId, PartitionId> so
         for (TableInfo table : survivor.last().tables()) {
             last = withMissedSplits(last, table, survivor.slots());
         }
-        var next = last.toBuilder();
+        var next = last.toBuilder().replaceCluster();
         for (Move move : last.moves().inProgress()) {
             MoveRules.restoreReplicasWanted(last, next, move);
             next.end(move, Move.Outcome.FAILED, "a new cluster was forced", nowMillis);

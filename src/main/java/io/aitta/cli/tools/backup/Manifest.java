@@ -53,6 +53,10 @@ public record Manifest(
             return new Scope(Optional.of(table), true);
         }
 
+        boolean covers(Scope other) {
+            return (table.isEmpty() || table.equals(other.table)) && (!tablesOnly || other.tablesOnly);
+        }
+
         boolean includes(String name) {
             return table.map(name::equals).orElse(true);
         }

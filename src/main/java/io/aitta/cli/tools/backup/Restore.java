@@ -138,6 +138,7 @@ public final class Restore {
         var catalog = repository.catalog();
         var chain = new BackupChain(catalog.manifests());
         Manifest manifest = manifest(catalog, chain);
+        rejectIfPartial(manifest, catalog);
         var clusterData = options.scope().tablesOnly() ? ClusterData.NONE : ClusterData.of(repository, manifest);
         var plans = plans(chain, manifest);
         for (Plan plan : plans) {
@@ -173,7 +174,7 @@ public final class Restore {
 
     /** Returns the number of users that the cluster now has as they were. */
     private int restoreUsers(List<User> users, String fromCluster) {
-        if (!users.isEmpty() && target.clusterId().equals(fromCluster)) {
+        if (!users.isEmpty() && target.isOrWas(fromCluster)) {
             warnings.add("users are not restored into their own cluster, where revoked tokens would work again");
             return 0;
         }
@@ -209,6 +210,19 @@ public final class Restore {
                 .orElseThrow(() -> new BackupException(
                         "there is no " + (catalog.newest() == 0 ? "complete backup" : "backup " + number) + " in '"
                                 + repository.location() + "'"));
+    }
+
+    /** The backup of one table must not pass for that of the cluster, only because it is the newest. */
+    private void rejectIfPartial(Manifest manifest, Catalog catalog) {
+        Scope scope = manifest.scope();
+        if (options.number().isEmpty()
+                && !scope.covers(options.scope())
+                && catalog.manifests().stream().anyMatch(other -> !other.scope().equals(scope))) {
+            throw new BackupException("backup " + manifest.number() + " has "
+                    + scope.table().map(name -> "only the table '" + name + "'").orElse("no users and scripts")
+                    + ", unlike others in '" + repository.location()
+                    + "'; choose one from 'aitta backup list' with --until NUMBER");
+        }
     }
 
     private List<Plan> plans(BackupChain chain, Manifest manifest) throws IOException {

@@ -71,7 +71,8 @@ public interface RestoreTarget {
 
     void storeScript(StoredScript script);
 
-    String clusterId();
+    /** Whether the target is this cluster, or was forced from its data. */
+    boolean isOrWas(String clusterId);
 
     /** Creates a user with its current token. Succeeds if exactly this user exists. */
     void createUser(User user);
@@ -199,10 +200,10 @@ public interface RestoreTarget {
         }
 
         @Override
-        public String clusterId() {
-            return admin(deadline)
-                    .getTopology(GetTopologyRequest.getDefaultInstance())
-                    .getClusterId();
+        public boolean isOrWas(String clusterId) {
+            var topology = admin(deadline).getTopology(GetTopologyRequest.getDefaultInstance());
+            return topology.getClusterId().equals(clusterId)
+                    || topology.getFormerClusterIdsList().contains(clusterId);
         }
 
         @Override

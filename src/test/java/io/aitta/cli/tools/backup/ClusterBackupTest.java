@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.api.Eventually;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.kv.redis.Scripts;
 import io.aitta.node.AittaNode;
+import io.aitta.orchestrator.ClusterFile;
 import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoredScript;
@@ -77,6 +79,37 @@ class ClusterBackupTest {
         }
     }
 
+    @Test
+    void aForcedClusterRestoresItsTablesButNoRevokedUsers() throws IOException {
+        var builder = builder().dataDir(dir.resolve("data"));
+        try (var node = builder.start().awaitReady(TIMEOUT)) {
+            run(node, "set greeting hello");
+            createUser(node, "app", "read-write");
+            run(node, "backup create " + backups);
+            run(node, "backup create " + backups + " --table default");
+            run(node, "user revoke app");
+            run(node, "set greeting changed");
+            var stored = new ClusterFile(dir.resolve("data"));
+            Await.until("the revocation is on disk", TIMEOUT, () -> stored.cachedTopology()
+                    .filter(topology -> topology.lastBackup().isPresent()
+                            && topology.users().isEmpty())
+                    .isPresent());
+        }
+        try (var node =
+                builder.set("aitta.node.force-new-cluster", "on").start().awaitReady(TIMEOUT)) {
+            assertThat(dir.resolve("data/force-new-cluster.txt")).exists();
+            run(node, "table create later");
+            assertThat(as(admin, node, "restore " + backups + " --overwrite").err())
+                    .contains("backup 2 has only the table 'default'");
+
+            var restored = as(admin, node, "restore " + backups + " --overwrite --until 1");
+
+            assertThat(restored.err()).contains("users are not restored into their own cluster");
+            assertThat(run(node, "get greeting")).isEqualTo("hello\n");
+            assertThat(run(node, "user list")).doesNotContain("app");
+        }
+    }
+
     private void fill(AittaNode node) throws IOException {
         run(node, "table create shop --partitions 3 --default-ttl 7d");
         run(node, "-t shop set order paid");
@@ -135,12 +168,13 @@ class ClusterBackupTest {
     }
 
     private AittaNode start() throws IOException {
+        return builder().start().awaitReady(TIMEOUT);
+    }
+
+    private AittaNode.Builder builder() throws IOException {
         admin = Tokens.create();
         Path tokens = Files.writeString(dir.resolve("tokens"), "ops " + Tokens.hashed(admin) + " admin\n");
-        return AittaNode.builder()
-                .set("aitta.security.token-file", tokens.toString())
-                .start()
-                .awaitReady(TIMEOUT);
+        return AittaNode.builder().set("aitta.security.token-file", tokens.toString());
     }
 
     /** Returns the user's token, once the node accepts it. */

@@ -153,9 +153,9 @@ class AittaNodeTest {
             second.awaitReady(TIMEOUT);
             first.close();
 
-            try (var forced = start(builder.seeds(second.clusterAddress()).set("aitta.node.force-new-cluster", "on"))) {
-                assertThatThrownBy(() -> forced.awaitReady(TIMEOUT)).hasMessageContaining("is running with its data");
-            }
+            var forced = start(builder.seeds(second.clusterAddress()).set("aitta.node.force-new-cluster", "on"));
+            assertThatThrownBy(() -> forced.awaitReady(TIMEOUT).close())
+                    .hasMessageContaining("is running with its data");
         }
         assertThat(dir.resolve("force-new-cluster.used"))
                 .as("the marker that disables the option")

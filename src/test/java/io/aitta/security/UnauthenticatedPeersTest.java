@@ -3,8 +3,8 @@ package io.aitta.security;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import io.aitta.LiveHeap;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
@@ -92,7 +92,7 @@ class UnauthenticatedPeersTest {
                 .subscriptions()
                 .tell(Subscribe.create(unreachable.ref(), ClusterEvent.UnreachableMember.class));
         reach(one, other);
-        long before = LiveHeap.bytes();
+        long before = liveHeapBytes();
 
         for (int i = 0; i < OF_EACH; i++) {
             for (var words : all()) {
@@ -115,7 +115,7 @@ class UnauthenticatedPeersTest {
             reach(other, one);
         }
 
-        assertThat(LiveHeap.bytes() - before).isLessThan(MAX_BYTES);
+        assertThat(liveHeapBytes() - before).isLessThan(MAX_BYTES);
         unreachable.expectNoMessage(Duration.ofMillis(1));
         for (var node : nodes) {
             assertThat(Cluster.get(node).state().getMembers())
@@ -189,6 +189,11 @@ class UnauthenticatedPeersTest {
         } catch (SocketException reset) {
             return true;
         }
+    }
+
+    private static long liveHeapBytes() {
+        System.gc();
+        return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
     }
 
     // ---- nodes --------------------------------------------------------------------------------------------------

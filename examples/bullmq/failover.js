@@ -21,6 +21,7 @@ const connection = await cluster.start();
 const accepted = new Set();
 const processed = new Set();
 let runs = 0;
+let lastRunAt;
 
 const queue = new Queue('mail', { connection });
 // If a node dies with the reply that hands a job to the worker, BullMQ runs the job when its lock has expired.
@@ -30,6 +31,7 @@ const worker = new Worker(
   async (job) => {
     processed.add(job.data.number);
     runs++;
+    lastRunAt = Date.now();
   },
   { connection, concurrency: 50, ...recovery },
 );
@@ -56,8 +58,8 @@ async function killPrimary(earlierRestart) {
 }
 
 await Promise.all(Array.from({ length: PRODUCERS }, produce));
-const deadline = Date.now() + STUCK_MILLIS;
-while ((await queue.getCompletedCount()) < JOBS && Date.now() < deadline) await sleep(200);
+lastRunAt = Date.now();
+while ((await queue.getCompletedCount()) < JOBS && Date.now() - lastRunAt < STUCK_MILLIS) await sleep(200);
 
 const completed = await queue.getCompletedCount();
 const lost = [...accepted].filter((number) => !processed.has(number));

@@ -198,7 +198,8 @@ public interface PartitionAccess {
      *
      * @param deadlineNanos on the clock of {@link System#nanoTime()}; the responses come shortly after it at the latest
      * @param isPatient for a caller that has no other writes to these partitions in progress, and no other node to try. Its
-     *     writes also wait while this node reaches no majority, and take turns with those of later calls
+     *     writes also wait while this node reaches no majority, and take turns with those of later calls. After each
+     *     turn, those that are left have the whole time until the deadline again
      * @param observer called in any order, by any thread, also before this method returns; must not block
      */
     void write(

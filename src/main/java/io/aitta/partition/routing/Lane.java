@@ -311,13 +311,18 @@ final class Lane {
         }
     }
 
-    /** Lets other clients go before the rest of a call that has filled an entry, such as a pipeline of slow scripts. */
+    /**
+     * Lets other clients go before the rest of a call that has filled an entry, such as a pipeline of slow scripts. The
+     * call is making progress, so the rest gets a new deadline.
+     */
     private void takeTurns(QueuedWrite.Call call) {
         if (call.isPatient && !queue.isEmpty() && queue.peek().call == call) {
             call.hasFilledEntry = true;
             var rest = queue.stream().filter(write -> write.call == call).toList();
             queue.removeIf(write -> write.call == call);
             queue.addAll(rest);
+            long now = table.node.clock.nanos();
+            rest.forEach(write -> write.renewDeadline(now));
         }
     }
 

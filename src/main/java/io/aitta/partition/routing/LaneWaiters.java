@@ -116,6 +116,7 @@ final class LaneWaiters {
         var call = new QueuedWrite.Call(
                 false,
                 true,
+                0,
                 response -> table.change(() -> {
                     isAcknowledging = false;
                     if (response.reply() instanceof WriteReply.Done) {

@@ -65,7 +65,8 @@ final class Lanes {
             boolean isPatient,
             Consumer<Response> observer) {
         if (!writes.isEmpty()) {
-            var call = new QueuedWrite.Call(acknowledgement == Acknowledgement.FAST, isPatient, observer);
+            boolean isFast = acknowledgement == Acknowledgement.FAST;
+            var call = new QueuedWrite.Call(isFast, isPatient, deadlineNanos - clock.nanos(), observer);
             var table = tableOf(writes.get(0));
             table.change(() -> {
                 for (int i = 0; i < writes.size(); i++) {

@@ -40,7 +40,7 @@ final class QueuedWait extends QueuedWrite {
     volatile long since;
 
     QueuedWait(Write write, long deadlineNanos, Consumer<Response> observer) {
-        super(new Call(false, true, observer), 0, write, deadlineNanos);
+        super(new Call(false, true, 0, observer), 0, write, deadlineNanos);
     }
 
     void cancel(long cancelDeadlineNanos) {

@@ -16,12 +16,16 @@ class QueuedWrite {
         final boolean isPatient;
         final Consumer<Response> observer;
 
+        /** How long its writes had until their deadline when it was made. */
+        final long timeoutNanos;
+
         /** Whether its writes have filled an entry, and some are left. */
         boolean hasFilledEntry;
 
-        Call(boolean isFast, boolean isPatient, Consumer<Response> observer) {
+        Call(boolean isFast, boolean isPatient, long timeoutNanos, Consumer<Response> observer) {
             this.isFast = isFast;
             this.isPatient = isPatient;
+            this.timeoutNanos = timeoutNanos;
             this.observer = observer;
         }
     }
@@ -45,6 +49,11 @@ class QueuedWrite {
     QueuedWrite part(SlotRange slots) {
         return new QueuedWrite(
                 call, position, Write.toAllKeys(write.partition(), slots, write.operation()), deadlineNanos);
+    }
+
+    /** Starts its timeout again, so that it does not pay for the time that earlier writes of its call have taken. */
+    void renewDeadline(long nowNanos) {
+        deadlineNanos += Math.max(0, nowNanos + call.timeoutNanos - deadlineNanos);
     }
 
     /** The operation to send. */

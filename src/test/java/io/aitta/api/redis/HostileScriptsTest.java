@@ -89,16 +89,18 @@ class HostileScriptsTest extends RedisNodeFixture {
     }
 
     @ParameterizedTest
-    @CsvSource({"4, while true do end", "32, 'for i = 1, 1e7 do end error()'"})
-    void aPipelineOfSlowScriptsDoesNotStarveOtherClients(int scripts, String source) {
+    @CsvSource({"3, while true do end", "32, 'for i = 1, 1e7 do end error()'"})
+    void aPipelineOfSlowScriptsStarvesNeitherOtherClientsNorItsOwnLastCommand(int scripts, String source) {
         var other = connect();
         var sha = client.call("SCRIPT", "LOAD", source);
         client.write("PING\r\n" + ("EVALSHA " + sha + " 0\r\n").repeat(scripts) + "SET k last\r\n");
         client.reply();
         assertThat(other.call("SETNX", "k", "overtakes")).isEqualTo(1L);
         for (int i = 0; i < scripts; i++) {
-            assertThat(client.reply()).asString().startsWith("-");
+            assertThat(client.reply()).asString().startsWith("-").doesNotContain("deadline");
         }
+        // Three endless scripts take longer than the deadline of one command.
+        assertThat(client.reply()).hasToString("OK");
     }
 
     private String eval(String script) {

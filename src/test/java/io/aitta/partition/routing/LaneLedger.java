@@ -62,11 +62,16 @@ final class LaneLedger {
     static final class Call {
         final String node;
         final boolean isPatient;
+        final long timeoutNanos;
         long deadlineNanos;
 
-        Call(String node, boolean isPatient, long deadlineNanos) {
+        /** The deadline of a patient call after its last turn. */
+        long renewedNanos;
+
+        Call(String node, boolean isPatient, long nowNanos, long deadlineNanos) {
             this.node = node;
             this.isPatient = isPatient;
+            this.timeoutNanos = deadlineNanos - nowNanos;
             this.deadlineNanos = deadlineNanos;
         }
     }
@@ -255,8 +260,12 @@ final class LaneLedger {
         world.check(item.responded <= item.weight(), () -> item + " got too many responses");
         world.check(
                 item.kind == Kind.WAIT && !item.isCanceled
-                        || world.time.nanos() <= item.call.deadlineNanos + LATENESS_NANOS,
+                        || world.time.nanos()
+                                <= Math.max(item.call.deadlineNanos, item.call.renewedNanos) + LATENESS_NANOS,
                 () -> item + " got its response late");
+        if (item.call.isPatient && (reply instanceof WriteReply.Done || reply instanceof WriteReply.Ordered)) {
+            item.call.renewedNanos = world.time.nanos() + item.call.timeoutNanos;
+        }
         boolean beganInQuiet = item.call.deadlineNanos > world.recoveredNanos();
         world.check(
                 !beganInQuiet || world.isDropped || reply instanceof WriteReply.Done,

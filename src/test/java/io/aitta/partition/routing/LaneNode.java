@@ -79,7 +79,7 @@ final class LaneNode implements Placements {
     }
 
     private void write() {
-        var call = new Call(name, world.random.nextInt(3) == 0, deadline());
+        var call = new Call(name, world.random.nextInt(3) == 0, world.time.nanos(), deadline());
         var items = new ArrayList<Item>();
         for (int left = world.pick(List.of(1, 1, 2, 6)); left > 0; left--) {
             int dice = world.random.nextInt(20);
@@ -90,7 +90,7 @@ final class LaneNode implements Placements {
     }
 
     void writeToEverySlot() {
-        var call = new Call(name, false, world.time.nanos() + 400 * MILLI);
+        var call = new Call(name, false, world.time.nanos(), world.time.nanos() + 400 * MILLI);
         var items = LaneLedger.TAGS.stream()
                 .map(tag -> world.ledger.add(call, Kind.PUSH, tag))
                 .toList();
@@ -109,7 +109,7 @@ final class LaneNode implements Placements {
     }
 
     private void await() {
-        var call = new Call(name, true, deadline());
+        var call = new Call(name, true, world.time.nanos(), deadline());
         var item = world.ledger.add(call, Kind.WAIT, world.pick(LaneLedger.TAGS));
         world.trace(item::toString);
         var wait = lanes.await(writeOf(item), call.deadlineNanos, reply -> world.ledger.responded(item, 1, reply));

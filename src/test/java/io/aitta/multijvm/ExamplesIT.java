@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -60,6 +61,7 @@ class ExamplesIT {
     }
 
     @Test
+    @Tag("alone")
     void bullMqLosesNoJobWhilePrimariesAreKilled() throws IOException {
         var example = installedByNpm(Path.of("examples", "bullmq"));
         var command =

@@ -414,8 +414,15 @@ class OrchestratorTest {
         orchestrator.tell(drop("default", LONG));
         assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
         meta.setDown(true);
-        orchestrator.tell(create("t", 1, OptionalInt.of(1), 300));
-        assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NO_QUORUM);
+        OrchestratorReply reply;
+        int attempts = 0;
+        // If the deadline passes while a write is in flight, the outcome is rightly unknown.
+        do {
+            orchestrator.tell(create("t", 1, OptionalInt.of(1), 300));
+            reply = requester.receiveMessage();
+        } while (reply instanceof Unknown && ++attempts < 10);
+        assertThat(reply).isInstanceOfSatisfying(Rejected.class, rejected -> assertThat(rejected.reason())
+                .isEqualTo(ErrorReason.NO_QUORUM));
         meta.setDown(false);
         assertThat(stored().epoch()).isEqualTo(new Epoch(2));
     }

@@ -632,8 +632,10 @@ final class Node implements AutoCloseable {
 
     /** Until the cluster has accepted this data directory, the former one may return, and need its binlogs. */
     private void dropOrphanedBinlogsIfRegistered() {
-        boolean isAccepted = placements.isRegistered(self) || placements.isHeldBy(self, PartitionId.META);
-        if (!hasOrphanedBinlogs || !isAccepted || lifecycle.isStopping()) {
+        if (!hasOrphanedBinlogs || lifecycle.isStopping()) {
+            return;
+        }
+        if (!placements.isRegistered(self) && !placements.isHeldBy(self, PartitionId.META)) {
             return;
         }
         if (placements.initialVotersOf(PartitionId.META, self).isPresent()) {

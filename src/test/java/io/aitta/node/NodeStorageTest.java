@@ -72,10 +72,7 @@ class NodeStorageTest {
                 var storage = open(directory)) {
             var aside = Files.createDirectory(dir.resolve("store/discarded-1000"));
             new LowSpaceCompactor(storage, dir.toFile().getUsableSpace() / 4 * 3).onSpaceChecked(DiskSpace.ENOUGH);
-            for (int i = 0; i < 1_000 && Files.exists(aside); i++) {
-                Thread.sleep(10);
-            }
-            assertThat(aside).doesNotExist();
+            Await.until("what was set aside is deleted", () -> !Files.exists(aside));
         }
     }
 

@@ -1,6 +1,7 @@
 package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
@@ -29,12 +30,15 @@ import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
@@ -96,6 +100,9 @@ class SecuredIT {
                     .isInstanceOf(AittaException.class);
             assertHttp(ca, n1);
             assertRedis(ca, n1);
+            assertNoHandshakeFails(ca, n1.ports().redis());
+            assertNoHandshakeFails(ca, n1.ports().grpc());
+            assertNoHandshakeFails(ca, n1.ports().http());
             assertHealthCheck(ca, untrustedCa, n1);
             assertUsers(ca, n1, n2, n3);
 
@@ -196,6 +203,27 @@ class SecuredIT {
         }
         try (var clear = new Jedis(HOST, node.ports().redis())) {
             assertThat(catchThrowable(clear::ping)).isInstanceOf(JedisConnectionException.class);
+        }
+    }
+
+    /** A quick client answers the first record of the server's handshake while the server is still sending the others. */
+    private static void assertNoHandshakeFails(TestCa ca, int port) throws Exception {
+        var sockets = trusting(ca.authority()).getSocketFactory();
+        Callable<Void> handshake = () -> {
+            try (var socket = (SSLSocket) sockets.createSocket(HOST, port)) {
+                socket.setTcpNoDelay(true);
+                socket.setSoTimeout(30_000);
+                socket.startHandshake();
+            }
+            return null;
+        };
+        var threads = Executors.newFixedThreadPool(4);
+        try {
+            for (var done : threads.invokeAll(Collections.nCopies(300, handshake))) {
+                assertThatCode(done::get).as("a handshake on port " + port).doesNotThrowAnyException();
+            }
+        } finally {
+            threads.shutdownNow();
         }
     }
 

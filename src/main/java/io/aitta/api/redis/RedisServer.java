@@ -7,6 +7,7 @@ import io.aitta.api.PubSub;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
 import io.aitta.api.ScriptRegistry;
+import io.aitta.api.TlsLayer;
 import io.aitta.api.TopologySource;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
@@ -34,17 +35,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import jdk.net.ExtendedSocketOptions;
 import org.apache.pekko.Done;
+import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.io.Inet;
 import org.apache.pekko.io.Inet.SocketOption;
 import org.apache.pekko.io.TcpSO;
-import org.apache.pekko.stream.Attributes;
 import org.apache.pekko.stream.KillSwitches;
 import org.apache.pekko.stream.Materializer;
 import org.apache.pekko.stream.SharedKillSwitch;
 import org.apache.pekko.stream.SystemMaterializer;
-import org.apache.pekko.stream.TLSClosing;
 import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
@@ -174,27 +174,17 @@ public final class RedisServer {
         CompletionStage<ServerBinding> bind(int port, String setting, boolean isExternal) {
             var materializer = SystemMaterializer.get(system).materializer();
             List<SocketOption> options = List.of(TcpSO.tcpNoDelay(true), new KeepAlive());
-            var tcp = Tcp.get(Adapter.toClassic(system));
-            Source<IncomingConnection, CompletionStage<ServerBinding>> incoming = protection
-                    .tls()
-                    .map(tls -> tcp.bindWithTls(
-                            host,
-                            port,
-                            tls::serverEngine,
-                            BACKLOG,
-                            options,
-                            Optional.empty(),
-                            session -> Optional.empty(),
-                            TLSClosing.eagerClose()))
-                    .orElseGet(() -> tcp.bind(host, port, BACKLOG, options, true, Optional.empty()));
-            return incoming.to(Sink.foreach(connection -> {
+            return Tcp.get(Adapter.toClassic(system))
+                    .bind(host, port, BACKLOG, options, true, Optional.empty())
+                    .to(Sink.foreach(connection -> {
                         if (services.clients().hasCapacity()) {
                             services.statistics().add(Statistics.Total.TOTAL_CONNECTIONS_RECEIVED, 1);
                             serve(connection, isExternal, materializer);
                         } else {
                             services.statistics().add(Statistics.Total.REJECTED_CONNECTIONS, 1);
-                            connection.handleWith(
-                                    Flow.fromSinkAndSource(Sink.cancelled(), Source.single(FULL)), materializer);
+                            socket(connection)
+                                    .join(Flow.fromSinkAndSource(Sink.cancelled(), Source.single(FULL)))
+                                    .run(materializer);
                         }
                     }))
                     .run(materializer)
@@ -212,14 +202,19 @@ public final class RedisServer {
                     .admission()
                     .memory()
                     .open("the Redis connection from " + client.address, connectionBytes);
-            connection
-                    .flow()
+            socket(connection)
                     .join(Flow.of(ByteString.class)
                             .via(connections.flow())
                             .via(new ConnectionStage(dispatch, services, client, account)))
-                    // By default the TLS stage would buffer 16 messages in each direction, outside the memory budget.
-                    .withAttributes(Attributes.inputBuffer(1, 1))
                     .run(materializer);
+        }
+
+        /** The plain bytes to and from the client. */
+        private Flow<ByteString, ByteString, NotUsed> socket(IncomingConnection connection) {
+            return protection
+                    .tls()
+                    .map(tls -> TlsLayer.over(connection.flow(), tls::serverEngine))
+                    .orElseGet(connection::flow);
         }
     }
 

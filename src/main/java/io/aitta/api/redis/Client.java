@@ -54,7 +54,7 @@ final class Client {
 
     long lastCommandNanos = System.nanoTime();
     ReplyMode replyMode = ReplyMode.ON;
-    /** Null unless the client is blocked. */
+    /** Null unless a blocking command is running. See {@link #blockedBy}. */
     volatile Waiter waiter;
 
     /** Null unless client-side caching is on. */
@@ -114,6 +114,12 @@ final class Client {
     boolean may(Role role, String anyTable) {
         var principal = caller;
         return principal != null && principal.has(role, anyTable);
+    }
+
+    /** The command that waits at its primary, and so has its turn among the clients of all nodes; null if none does. */
+    Waiter blockedBy() {
+        var running = waiter;
+        return running != null && running.isWaiting() ? running : null;
     }
 
     Map<ByteString, Subscription> subscriptions(Subscription.Kind kind) {

@@ -201,7 +201,7 @@ final class ClientCommands {
         String flags = (request.services.monitors().contains(client) ? "O" : "")
                 + (client.subscriptionCount() > 0 ? "P" : "")
                 + (client.isInTransaction() ? "x" : "")
-                + (client.waiter != null ? "b" : "")
+                + (client.blockedBy() != null ? "b" : "")
                 + TrackingCommands.flagsOf(client);
         return "id=" + client.id + " addr=" + client.address + " laddr=" + client.localAddress + " fd=0 name="
                 + client.name

@@ -48,8 +48,7 @@ final class ServerInfo {
                         clients.limit(),
                         "blocked_clients",
                         clients.all().stream()
-                                .map(client -> client.waiter)
-                                .filter(waiter -> waiter != null && waiter.isWaiting())
+                                .filter(client -> client.blockedBy() != null)
                                 .count(),
                         "tracking_clients",
                         clients.all().stream()
@@ -77,7 +76,7 @@ final class ServerInfo {
 
     private long blockingKeys(Predicate<Waiter> filter) {
         return request.services.clients().all().stream()
-                .map(client -> client.waiter)
+                .map(Client::blockedBy)
                 .filter(waiter -> waiter != null && filter.test(waiter))
                 .flatMap(waiter -> waiter.blocking.keys().stream()
                         .map(key -> Map.entry(waiter.request.table().name(), key)))

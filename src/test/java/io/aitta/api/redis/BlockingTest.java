@@ -35,6 +35,20 @@ class BlockingTest extends RedisNodeFixture {
         expect(chained, "[{q}c, 2]");
     }
 
+    /** Until then, a client of another node could still get ahead of it. */
+    @Test
+    void aClientIsListedAsBlockedOnlyOnceItHasItsTurnAtThePrimary() {
+        var busy = connect();
+        busy.send("EVAL", "while true do end", "1", "q");
+        Await.until("the script is sent", () -> ((String) client.call("CLIENT", "LIST")).contains("cmd=eval"));
+        var waiting = blocked("BLPOP q 0");
+
+        assertThat((String) client.call("INFO", "clients")).doesNotContain("blocked_clients:0");
+        assertThat((String) busy.reply()).contains("time limit");
+        client.call("RPUSH", "q", "1");
+        expect(waiting, "[q, 1]");
+    }
+
     @Test
     void aWaitEndsByTimeoutDisconnectOrUnblockWithoutTakingAnything() {
         expect(send(client, "BLPOP q 0.01", "MULTI", "BLPOP q 0", "EXEC"), "null", "OK", "QUEUED", "[null]");

@@ -3,6 +3,7 @@ package io.aitta.node;
 import com.google.common.base.Throwables;
 import com.typesafe.config.Config;
 import io.aitta.api.AdmissionControl;
+import io.aitta.api.PekkoHttpClasses;
 import io.aitta.api.PubSub;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
@@ -444,6 +445,7 @@ final class Node implements AutoCloseable {
         var clients = NodeSystem.startForClients(settings.config());
         opened(() -> NodeSystem.stop(clients));
         CriticalActors.watchSystem(system, clients);
+        PekkoHttpClasses.initialize();
         var grpc = await(GrpcServer.open(
                 clients,
                 settings.node().bind(),

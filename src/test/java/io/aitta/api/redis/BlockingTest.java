@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class BlockingTest extends RedisNodeFixture {
@@ -37,6 +38,7 @@ class BlockingTest extends RedisNodeFixture {
 
     /** Until then, a client of another node could still get ahead of it. */
     @Test
+    @Tag("slow")
     void aClientIsListedAsBlockedOnlyOnceItHasItsTurnAtThePrimary() {
         var busy = connect();
         busy.send("EVAL", "while true do end", "1", "q");

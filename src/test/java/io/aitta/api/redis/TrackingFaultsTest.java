@@ -17,11 +17,13 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whatever happens to the feed of changes, no cache keeps a stale value. */
+@Tag("slow")
 class TrackingFaultsTest {
     private static final String EVERYTHING = "[invalidate, null]";
     private static final PartitionId PARENT = new PartitionId("default", 1, 0);

@@ -25,10 +25,12 @@ import java.util.Optional;
 import org.h2.store.fs.FileBaseDefault;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A log opens without a corrupt record if, and only if, its checkpoint and the store have what the record had. */
+@Tag("slow")
 class CorruptRecordsTest {
     private static final NodeId SELF = new NodeId("n1");
     private static final Membership GROUP = new Membership(List.of(SELF), List.of());

@@ -46,6 +46,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -234,6 +235,7 @@ class TopologyStateTest {
     }
 
     @Test
+    @Tag("slow")
     void thereIsALimitForTheNumberOfTables() {
         for (int table = topology.tables().size(); table < ClusterLimits.MAX_TABLES; table++) {
             accept(create("t" + table, 1, 1));
@@ -380,6 +382,7 @@ class TopologyStateTest {
     }
 
     @Test
+    @Tag("slow")
     void replicasOfAllTablesTogetherHaveALimitHoweverTheyAreAskedFor() {
         for (int node = 4; node <= 7; node++) {
             accept(new RegisterNode(node("n" + node, 1)));

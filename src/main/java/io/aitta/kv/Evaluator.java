@@ -64,8 +64,8 @@ import java.util.function.ToIntFunction;
  * of it is a prefix, and its sender can keep its writes in order.
  *
  * <p>A blocking command that finds nothing becomes one of the {@link Waiters}. The operation that makes an element
- * available serves the oldest of them in the same entry. The result stays in a mailbox ({@link SessionTable}) until the
- * waiter's lane has polled it.
+ * available serves the oldest of them in the same entry, unless the waiter's node must first show that it is alive. The
+ * result stays in a mailbox ({@link SessionTable}) until the waiter's lane has polled it.
  *
  * <p>Not thread-safe. The store must not change during a call.
  */
@@ -142,6 +142,12 @@ public final class Evaluator {
     private final SlotRange slots;
     private long timestampMillis;
     private long revision;
+
+    /** The primary's wall clock at the last call. Unlike the time of the log, it advances even if the log is ahead. */
+    private long wallClockMillis;
+
+    /** The primary's own node, whose lanes are never asked whether they are alive. */
+    private String ownNode = "";
 
     /**
      * Counts the entries. It begins at the log index, so it only grows from one primary to the next. Its highest bits are the
@@ -225,13 +231,15 @@ public final class Evaluator {
         if (aheadMillis <= 0 || aheadMillis > MAX_AHEAD_MILLIS) {
             timestampMillis = nowMillis;
         }
-        waiters.removeIf(lane -> timestampMillis - lane.heardMillis > LANE_TIMEOUT_MILLIS);
+        wallClockMillis = nowMillis;
+        waiters.removeIf(lane -> nowMillis - lane.heardMillis > LANE_TIMEOUT_MILLIS);
     }
 
     /** Takes a lane's poll. Its outcome is in the {@link Result#deliveries} of the first entry that has news for the lane. */
     public void poll(Wait poll, long nowMillis) {
         advanceTime(nowMillis);
-        waiters.laneOf(poll, position + 1, timestampMillis).polledEpoch = poll.getEpoch();
+        waiters.heardFrom(poll, position + 1, wallClockMillis).polledEpoch = poll.getEpoch();
+        waiters.resumeQueues();
     }
 
     /** Whether an entry is needed even without requests, to respond to a poll or to serve a waiter. */
@@ -240,7 +248,8 @@ public final class Evaluator {
     }
 
     private boolean hasNewsFor(Waiters.Lane lane) {
-        return lane.polledEpoch >= 0 && (!undelivered(lane).isEmpty() || lane.polledEpoch != lane.epoch);
+        return lane.polledEpoch >= 0
+                && (lane.isAsked || !undelivered(lane).isEmpty() || lane.polledEpoch != lane.epoch);
     }
 
     private Collection<RememberedOutcome> undelivered(Waiters.Lane lane) {
@@ -250,6 +259,27 @@ public final class Evaluator {
     /** Forgets the waiters of a node that may have died, so that no elements are popped for them. */
     public void forgetWaitersOf(String node) {
         waiters.removeIf(lane -> lane.node.equals(node));
+    }
+
+    /** Whether a lane was asked for a sign of life, and has not answered. The caller must then call {@link #countSilence}. */
+    public boolean hasAskedLane() {
+        return waiters.hasAskedLane();
+    }
+
+    /**
+     * Reports the passing of time, and forgets the asked lanes that have been silent for too long. The caller must then
+     * check {@link #hasNews}, because other waiters may get their elements.
+     *
+     * @param millis the period of the caller's timer, not the time that has really passed: a lane is not to blame if the
+     *     primary itself was paused
+     */
+    public void countSilence(long millis) {
+        waiters.countSilence(millis);
+    }
+
+    /** Whether an element must not be popped for a lane before it has shown that its node is alive. */
+    private boolean isStale(Waiters.Lane lane) {
+        return !lane.node.equals(ownNode) && Math.abs(wallClockMillis - lane.heardMillis) > Waiters.FRESH_MILLIS;
     }
 
     /** Whether a lane has polled or registered a waiter lately. */
@@ -271,6 +301,12 @@ public final class Evaluator {
     public Evaluator inRecoveryEpoch(long recoveryEpoch) {
         position += recoveryEpoch << INDEX_BITS;
         revision = Math.max(revision, recoveryEpoch << INDEX_BITS);
+        return this;
+    }
+
+    /** Names the primary's own node, whose waiters are served at once. */
+    public Evaluator onNode(String node) {
+        ownNode = node;
         return this;
     }
 
@@ -468,6 +504,15 @@ public final class Evaluator {
                 return admit(known.get(), 0);
             }
             var outcome = execute(operation);
+            while (outcome != null && waiters.preempt(keys.ownChanges())) {
+                keys.rollBack();
+                serveWaiters();
+                if (waiters.next() != null) {
+                    // The entry is full.
+                    return null;
+                }
+                outcome = execute(operation);
+            }
             isStarved = outcome == null;
             if (isStarved) {
                 return null;
@@ -490,7 +535,7 @@ public final class Evaluator {
 
         /** Registers a waiter, which may be known already, or cancels it. */
         private byte[] addWait(Operation operation, Wait wait) {
-            var lane = waiters.laneOf(wait, position, timestampMillis);
+            var lane = waiters.heardFrom(wait, position, wallClockMillis);
             long since = wait.getSince() == 0 ? position : wait.getSince();
             var waiting = Outcome.newBuilder()
                     .setWaiting(Waiting.newBuilder().setEpoch(lane.epoch).setSince(since))
@@ -513,11 +558,17 @@ public final class Evaluator {
             if (isStarved) {
                 return null;
             }
-            var blocking = foundNothing(outcome)
+            if (outcome.hasRejected()) {
+                return admit(outcome);
+            }
+            // A command with invalid arguments has neither written nor replied nil.
+            var blocking = foundNothing(outcome) || keys.hasWritten()
                     ? DataCommands.blocking(operation.getRedis().getCommands(0))
                     : Optional.<Blocking>empty();
-            if (blocking.isEmpty()) {
-                return outcome.hasRejected() ? admit(outcome) : keep(admit(outcome));
+            if (blocking.isPresent() && waiters.isOutOfTurn(blocking.get(), since, keys.ownChanges())) {
+                keys.rollBack();
+            } else if (blocking.isEmpty() || !foundNothing(outcome)) {
+                return keep(admit(outcome));
             }
             if (waiters.isFull()) {
                 keys.rollBack();
@@ -539,6 +590,7 @@ public final class Evaluator {
 
         /** An entry serves one waiter beyond its target size. Those that do not fit are served first in the next one. */
         void serveWaiters() {
+            waiters.resumeQueues();
             for (Waiters.Waiter waiter; (waiter = waiters.next()) != null && !(hasServedWaiter && isFull()); ) {
                 var outcome = sessions.isMailboxFull(waiter.lane().id) ? null : execute(waiter.operation());
                 if (outcome == null) {
@@ -548,6 +600,10 @@ public final class Evaluator {
                 if (foundNothing(outcome)) {
                     keys.rollBack();
                     waiters.foundNothing();
+                    continue;
+                }
+                if (keys.hasWritten() && !expiresSoon(outcome) && waiters.hold(Evaluator.this::isStale)) {
+                    keys.rollBack();
                     continue;
                 }
                 byte[] encoded = outcome.toByteArray();
@@ -564,8 +620,14 @@ public final class Evaluator {
             }
         }
 
+        /** Whether the element could expire while its waiter's lane is asked. */
+        private boolean expiresSoon(Outcome outcome) {
+            return Expiry.hasPassed(outcome.getSourceExpiresAtMillis(), timestampMillis + Waiters.ASK_TIMEOUT_MILLIS);
+        }
+
         private void deliver(Waiters.Waiter waiter, byte[] outcome) {
-            waiters.remove(waiter);
+            waiters.served();
+            waiters.resumeQueues();
             hasServedWaiter = true;
             outcomeBytes += outcome.length + SessionTable.OUTCOME_OVERHEAD;
             sessions.deliver(waiter.lane().id, waiter.lane().deliveredBelow, waiter.id(), outcome, timestampMillis);
@@ -596,6 +658,12 @@ public final class Evaluator {
                 }
                 var outcome = Outcome.newBuilder();
                 OperationType.of(operation).action().run(operation, keys, outcome);
+                if (operation.hasWait() && !keys.ownChanges().isEmpty()) {
+                    // The source is changed last. If the pop has deleted it, its expiry time is the stale one.
+                    var source = Iterables.getLast(keys.ownChanges());
+                    outcome.setSourceExpiresAtMillis(
+                            Math.max(source.getExpiresAtMillis(), source.getStaleExpiryMillis()));
+                }
                 return outcome.setPublishedIn(keys.hasPublished() ? position : 0)
                         .build();
             } catch (Rejected rejected) {

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Operation.KindCase;
@@ -48,10 +49,17 @@ record OperationType(
                         operation -> operation.getRedis().getCommandsList().stream()
                                 .flatMap(command -> DataCommands.keysOf(command).stream())
                                 .toList(),
-                        operation -> DataCommands.adds(operation.getRedis()),
+                        // Elements that are put back must not be lost to a nearly full disk.
+                        operation -> !operation.hasPutBack() && DataCommands.adds(operation.getRedis()),
                         operation -> DataCommands.isComplete(operation.getRedis())
                                 && !(operation.hasWait() && operation.getRedis().getTransaction()),
-                        OperationType::redis));
+                        (operation, keys, outcome) -> {
+                            if (operation.hasPutBack()) {
+                                putBack(operation, keys, outcome);
+                            } else {
+                                redis(operation, keys, outcome);
+                            }
+                        }));
         // An unbounded range is valid and covers all keys.
         addKeyless(KindCase.DELETE_RANGE, operation -> true, OperationType::deleteRange);
         addKeyless(KindCase.REMOVE_EXPIRED, OperationType::hasValidLimit, OperationType::removeExpired);
@@ -88,6 +96,20 @@ record OperationType(
         outcome.setRedis(DataCommands.run(operation.getRedis(), keys, null))
                 .setHits(keys.lookups().hits())
                 .setMisses(keys.lookups().misses());
+    }
+
+    /** If the pop has emptied the key, the key is created again with its former expiry time, unless that has passed. */
+    private static void putBack(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected {
+        var key = DataCommands.keysOf(operation.getRedis().getCommands(0)).get(0);
+        long expiresAtMillis = operation.getPutBack().getExpiresAtMillis();
+        if (expiresAtMillis == 0 || keys.get(key).isPresent()) {
+            redis(operation, keys, outcome);
+        } else if (Expiry.hasPassed(expiresAtMillis, keys.nowMillis())) {
+            outcome.setRedis(Replies.integer(0));
+        } else {
+            redis(operation, keys, outcome);
+            keys.expire(key, expiresAtMillis);
+        }
     }
 
     private static void deleteRange(Operation operation, KeySpace keys, Outcome.Builder outcome) {

@@ -3,9 +3,11 @@ package io.aitta.kv;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.WireFormat;
+import io.aitta.kv.redis.BlockingPops;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.PutBack;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.Wait;
@@ -140,6 +142,21 @@ public final class Operations {
     /** What an encoded operation polls for; empty if it is no poll. */
     public static Optional<Wait> pollOf(byte[] encoded) {
         return OperationType.decode(encoded).filter(Operation::hasPoll).map(Operation::getPoll);
+    }
+
+    /**
+     * The operation that returns what a blocking pop has taken.
+     *
+     * @param command an encoded blocking command
+     * @return empty if the outcome took nothing, or the command is not one of the {@link BlockingPops}
+     */
+    public static Optional<byte[]> putBack(byte[] command, Outcome outcome) {
+        var request = OperationType.decode(command).orElseThrow().getRedis();
+        return BlockingPops.undo(request.getCommands(0), outcome.getRedis()).map(undo -> Operation.newBuilder()
+                .setRedis(request.toBuilder().setCommands(0, undo))
+                .setPutBack(PutBack.newBuilder().setExpiresAtMillis(outcome.getSourceExpiresAtMillis()))
+                .build()
+                .toByteArray());
     }
 
     /** Adds fields to an encoded operation. */

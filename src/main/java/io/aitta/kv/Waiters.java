@@ -20,12 +20,25 @@ import java.util.function.Predicate;
 /**
  * The blocked commands of a partition, at its primary. They are soft state, which ends with the {@link Evaluator}: their
  * lanes then see a new <em>epoch</em>, and register them again. Not thread-safe.
+ *
+ * <p>An element that is popped for a dead node is lost. So a waiter of another node takes an element only if its lane was
+ * heard from within {@link #FRESH_MILLIS}. Otherwise the primary <em>asks</em> the lane: it responds to the lane's poll,
+ * which a living node answers with its next poll. Until then the waiter's queue is <em>held</em>, so that the waiter keeps
+ * its turn. A lane that does not answer within {@link #ASK_TIMEOUT_MILLIS} is forgotten, and the next waiter is served.
  */
 final class Waiters {
     /** The most memory that the waiters of one partition take. */
     static final long MAX_BYTES = 64 << 20;
 
+    /** A lane that was heard from this recently is not asked. A busy lane is heard from in almost every entry. */
+    static final long FRESH_MILLIS = 5;
+
+    /** Covers a commit and a round trip between continents. A slower lane loses nothing: it registers again. */
+    static final long ASK_TIMEOUT_MILLIS = 500;
+
     private static final int BYTES_PER_KEY = 256;
+
+    private static final Set<String> POP_EVENTS = Set.of("lpop", "rpop", "zpopmin", "zpopmax");
 
     /** The events of a stream that can end a wait. The others include those that waiters cause themselves. */
     private static final Set<String> STREAM_EVENTS =
@@ -40,7 +53,15 @@ final class Waiters {
         final String node;
         final long epoch;
         final Map<Integer, Waiter> waiters = new HashMap<>();
+
+        /** When the lane's last poll, registration or cancellation was evaluated, by the primary's wall clock. */
         long heardMillis;
+
+        /** Whether the primary waits for a sign of life from the lane. */
+        boolean isAsked;
+
+        /** How long the lane has been asked, in milliseconds, as counted by {@link Waiters#countSilence}. */
+        long silentMillis;
 
         /** The deliveries below this one have reached the node. */
         long deliveredBelow;
@@ -65,7 +86,18 @@ final class Waiters {
 
     /** Waiters that compete for the same elements of a key: if the oldest finds nothing, neither would the others. */
     private static final class Queue {
+        final ByteString key;
         final TreeSet<Waiter> waiters = new TreeSet<>(OLDEST_FIRST);
+
+        /** Whether a waiter was served since the queue last ran out of elements. */
+        boolean hasBacklog;
+
+        /** Whether the waiters are served without asking their lanes, because their elements are about to be deleted. */
+        boolean isUrgent;
+
+        Queue(ByteString key) {
+            this.key = key;
+        }
 
         boolean mayBeEndedBy(Change change) {
             var blocking = waiters.first().blocking();
@@ -89,6 +121,12 @@ final class Waiters {
     /** The queues whose keys have changed since their oldest waiter found nothing. */
     private final Set<Queue> ready = new LinkedHashSet<>();
 
+    /** The queues that have an element for their oldest waiter, whose lane was asked. None of them is {@link #ready}. */
+    private final Set<Queue> held = new LinkedHashSet<>();
+
+    /** Whether an asked lane has answered, or a held queue has lost a waiter, since the last {@link #resumeQueues}. */
+    private boolean mayResume;
+
     private long arrivals;
     private long bytes;
 
@@ -96,8 +134,12 @@ final class Waiters {
         return lanes.values();
     }
 
-    /** @param epoch that of the lane if it is new here */
-    Lane laneOf(Wait wait, long epoch, long nowMillis) {
+    /**
+     * Notes a message from a lane, and returns the lane.
+     *
+     * @param epoch that of the lane if it is new here
+     */
+    Lane heardFrom(Wait wait, long epoch, long nowMillis) {
         var lane = lanes.get(wait.getLane());
         if (lane == null) {
             // A copy: the id is a view of the whole operation.
@@ -105,6 +147,9 @@ final class Waiters {
             lanes.put(lane.id, lane);
         }
         lane.heardMillis = nowMillis;
+        mayResume |= lane.isAsked;
+        lane.isAsked = false;
+        lane.silentMillis = 0;
         lane.deliveredBelow = Math.max(lane.deliveredBelow, wait.getDeliveredBelow());
         return lane;
     }
@@ -115,6 +160,17 @@ final class Waiters {
             List.copyOf(lane.waiters.values()).forEach(this::remove);
             lanes.remove(lane.id);
         }
+        resumeQueues();
+    }
+
+    boolean hasAskedLane() {
+        return lanes.values().stream().anyMatch(lane -> lane.isAsked);
+    }
+
+    /** Adds to the time for which the asked lanes have been silent, and forgets those that have run out of it. */
+    void countSilence(long millis) {
+        lanes.values().stream().filter(lane -> lane.isAsked).forEach(lane -> lane.silentMillis += millis);
+        removeIf(lane -> lane.silentMillis > ASK_TIMEOUT_MILLIS);
     }
 
     boolean isFull() {
@@ -127,7 +183,7 @@ final class Waiters {
         bytes += waiter.bytes();
         for (var key : blocking.keys()) {
             queues.computeIfAbsent(key, absent -> new LinkedHashMap<>(2))
-                    .computeIfAbsent(rivalsOf(waiter), absent -> new Queue())
+                    .computeIfAbsent(rivalsOf(waiter), absent -> new Queue(key))
                     .waiters
                     .add(waiter);
         }
@@ -135,7 +191,11 @@ final class Waiters {
 
     private static Object rivalsOf(Waiter waiter) {
         var blocking = waiter.blocking();
-        return blocking.group().isPresent() ? List.of(blocking.type(), blocking.group()) : waiter.arrival();
+        return blocking.group().isPresent() ? rivalsOf(blocking) : waiter.arrival();
+    }
+
+    private static Object rivalsOf(Blocking blocking) {
+        return List.of(blocking.type(), blocking.group());
     }
 
     void remove(Waiter waiter) {
@@ -145,8 +205,11 @@ final class Waiters {
             var ofKey = queues.get(key);
             var queue = ofKey.get(rivalsOf(waiter));
             queue.waiters.remove(waiter);
+            mayResume |= held.contains(queue);
             if (queue.waiters.isEmpty()) {
-                ready.remove(ofKey.remove(rivalsOf(waiter)));
+                ofKey.remove(rivalsOf(waiter));
+                ready.remove(queue);
+                held.remove(queue);
             }
             if (ofKey.isEmpty()) {
                 queues.remove(key);
@@ -160,22 +223,129 @@ final class Waiters {
             return;
         }
         for (var change : changes) {
-            var affected = new ArrayList<Queue>();
-            if (change.getKind() == Change.Kind.RANGE_DELETED) {
-                queues.values().forEach(ofKey -> affected.addAll(ofKey.values()));
-            } else {
-                affected.addAll(queues.getOrDefault(change.getKey(), Map.of()).values());
+            for (var queue : queuesOf(change)) {
+                if (held.remove(queue) || queue.mayBeEndedBy(change)) {
+                    ready.add(queue);
+                }
             }
-            affected.stream().filter(queue -> queue.mayBeEndedBy(change)).forEach(ready::add);
         }
     }
 
-    /** The waiter to try next; null if none can succeed. The caller must {@link #remove} it, or call {@link #foundNothing}. */
+    private List<Queue> queuesOf(Change change) {
+        var affected = new ArrayList<Queue>();
+        if (change.getKind() == Change.Kind.RANGE_DELETED) {
+            queues.values().forEach(ofKey -> affected.addAll(ofKey.values()));
+        } else {
+            affected.addAll(queues.getOrDefault(change.getKey(), Map.of()).values());
+        }
+        return affected;
+    }
+
+    /** The waiter to try next; null if none can succeed. The caller must call {@link #served}, {@link #foundNothing} or {@link #hold}. */
     Waiter next() {
-        return ready.isEmpty() ? null : ready.iterator().next().waiters.first();
+        return ready.isEmpty() ? null : nextQueue().waiters.first();
+    }
+
+    private Queue nextQueue() {
+        return ready.iterator().next();
+    }
+
+    /** Removes the {@link #next} waiter. */
+    void served() {
+        nextQueue().hasBacklog = true;
+        remove(next());
     }
 
     void foundNothing() {
-        ready.remove(ready.iterator().next());
+        var queue = nextQueue();
+        queue.hasBacklog = false;
+        queue.isUrgent = false;
+        ready.remove(queue);
+    }
+
+    // ---- asking lanes -------------------------------------------------------------------------------------------
+
+    /**
+     * Asks the lane of the {@link #next} waiter, which has found an element, and holds its queue. If the queue has had
+     * several elements, all stale lanes are asked at once, or waiters on many nodes would each take a round trip in turn.
+     *
+     * @param isStale whether a lane must be asked before an element is popped for it
+     * @return false if the waiter may take the element now
+     */
+    boolean hold(Predicate<Lane> isStale) {
+        var queue = nextQueue();
+        var lane = queue.waiters.first().lane();
+        if (queue.isUrgent || !isStale.test(lane)) {
+            return false;
+        }
+        lane.isAsked = true;
+        if (queue.hasBacklog) {
+            lanes.values().forEach(other -> other.isAsked |= !other.waiters.isEmpty() && isStale.test(other));
+        }
+        ready.remove(queue);
+        held.add(queue);
+        return true;
+    }
+
+    /** Makes the held queues ready whose oldest waiter's lane is not asked any more. */
+    void resumeQueues() {
+        if (mayResume) {
+            mayResume = false;
+            held.stream().filter(queue -> !queue.waiters.first().lane().isAsked).forEach(ready::add);
+            held.removeIf(ready::contains);
+        }
+    }
+
+    /**
+     * Whether a blocking command has taken the last element of a key that is held for an older waiter. It must then wait
+     * its turn. Otherwise a client that releases a semaphore and at once acquires it again would starve the other nodes.
+     * A command with several keys or a short timeout keeps the element, because waiting could make it miss others.
+     *
+     * @param since see {@link Waiter#since}
+     * @param changes those of the command
+     */
+    boolean isOutOfTurn(Blocking command, long since, List<Change> changes) {
+        boolean mayWait = command.timeoutMillis() == 0 || command.timeoutMillis() > ASK_TIMEOUT_MILLIS;
+        if (held.isEmpty() || !mayWait || command.keys().size() > 1) {
+            return false;
+        }
+        var key = command.keys().get(0);
+        var queue = queues.getOrDefault(key, Map.of()).get(rivalsOf(command));
+        return held.contains(queue)
+                && queue.waiters.first().since() <= since
+                && changes.stream()
+                        .anyMatch(change -> change.getKind() == Change.Kind.DELETE
+                                && change.getKey().equals(key));
+    }
+
+    /**
+     * Makes the held queues ready whose elements an operation discards, to be served without asking. In Redis the waiters
+     * would have had these elements already, so a signal such as RPUSH followed by DEL or LTRIM must still reach them.
+     *
+     * @return whether there are such queues. The caller must then undo the operation, and repeat it after serving them
+     */
+    boolean preempt(List<Change> changes) {
+        boolean hasPreempted = false;
+        for (int i = 0; i < changes.size() && !held.isEmpty(); i++) {
+            var change = changes.get(i);
+            for (var queue : queuesOf(change)) {
+                if (discards(change, queue.key) && held.remove(queue)) {
+                    queue.isUrgent = true;
+                    ready.add(queue);
+                    hasPreempted = true;
+                }
+            }
+        }
+        return hasPreempted;
+    }
+
+    private static boolean discards(Change change, ByteString key) {
+        return switch (change.getKind()) {
+            case DELETE -> !POP_EVENTS.contains(change.getEvent());
+            case FIELDS_CHANGED -> change.getEvent().equals("ltrim");
+            case SET -> true;
+            case RANGE_DELETED -> new KeySpan(change.getKey(), change.getTo()).contains(key);
+            default -> false;
+        };
     }
 }

@@ -105,6 +105,11 @@ public final class FakePartitions implements PartitionAccess {
                             Outcome.newBuilder().setCanceled(true).build().toByteArray(), reply.index()));
                 }
             }
+
+            @Override
+            public void abandon(long cancelDeadlineNanos) {
+                cancel(cancelDeadlineNanos);
+            }
         };
     }
 

@@ -70,6 +70,11 @@ final class Clients {
         return gone;
     }
 
+    /** Whether {@link #allGone} was called. */
+    boolean isShuttingDown() {
+        return allGone != null;
+    }
+
     Collection<Client> all() {
         return connected.values();
     }

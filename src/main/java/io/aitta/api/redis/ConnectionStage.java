@@ -228,7 +228,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                     return;
                 }
             } while (mayResumeSteps || mayResume(intake));
-            if (isClosed(in) && Waiter.unblock(client, Reply.NONE)) {
+            if (isClosed(in) && endBlockingCommand()) {
                 client.isClosing = true;
             }
             boolean needsInput = intake == Intake.NEEDS_INPUT;
@@ -244,6 +244,16 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             if (isOver && pipeline.isEmpty() && writer.size() == 0) {
                 completeStage();
             }
+        }
+
+        /**
+         * Ends the blocking command of a connection whose input has ended, and returns whether there was one. A client that
+         * has closed its connection would never read the element of a pop, so the element goes back. If it is this node that
+         * stops reading because it shuts down, the client still gets the element.
+         */
+        private boolean endBlockingCommand() {
+            return !services.clients().isShuttingDown() && pipeline.abandonLastPop()
+                    || Waiter.unblock(client, Reply.NONE);
         }
 
         private boolean mayResume(Intake intake) {

@@ -27,6 +27,9 @@ final class PendingCommand {
     /** Whether it has blocked, so that its duration says nothing about the node. */
     boolean hasBlocked;
 
+    /** The command if it is a blocking pop, until its reply begins to be written; otherwise null. */
+    Waiter unsentPop;
+
     /** See {@link Step#holdOutcome}. */
     Reservation earlyOutcomes = Reservation.NONE;
 
@@ -43,5 +46,17 @@ final class PendingCommand {
         this.context = context;
         this.protocol = protocol;
         this.heldBytes = bytes;
+    }
+
+    /** If this is a blocking pop whose reply is unsent, drops the reply and puts the elements back. Returns whether it is. */
+    boolean abandonPop() {
+        if (unsentPop == null) {
+            return false;
+        }
+        unsentPop.abandon();
+        unsentPop = null;
+        isSilent = true;
+        reply = reply == null ? null : Reply.NONE;
+        return true;
     }
 }

@@ -129,9 +129,15 @@ final class Pipeline {
         runs.add(run);
     }
 
-    /** Commands in progress continue, but their replies are dropped. */
+    /** Abandons the last command if it is a blocking pop whose reply is unsent. No further command may begin then. */
+    boolean abandonLastPop() {
+        return !runs.isEmpty() && runs.getLast().abandonPop();
+    }
+
+    /** Commands in progress continue, but their replies are dropped. The elements of blocking pops are put back. */
     void close() {
         runs.forEach(run -> {
+            run.abandonPop();
             leave(run);
             run.plan = null;
         });
@@ -383,6 +389,7 @@ final class Pipeline {
         }
         var run = runs.peek();
         var reply = run.reply;
+        run.unsentPop = null;
         writer.protocolIs(run.protocol);
         var rest = reply.rest();
         isInsideReply = rest != null;

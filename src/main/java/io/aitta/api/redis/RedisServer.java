@@ -132,6 +132,12 @@ public final class RedisServer {
         ClusterListener.start(services, tasks);
         system.scheduler()
                 .scheduleWithFixedDelay(
+                        IsolationCheck.INTERVAL,
+                        IsolationCheck.INTERVAL,
+                        new IsolationCheck(services),
+                        system.executionContext());
+        system.scheduler()
+                .scheduleWithFixedDelay(
                         Tracking.REFRESH_INTERVAL,
                         Tracking.REFRESH_INTERVAL,
                         services.tracking()::refresh,
@@ -263,8 +269,9 @@ public final class RedisServer {
                         .map(binding -> binding.unbind().toCompletableFuture())
                         .toArray(CompletableFuture<?>[]::new))
                 .thenCompose(unbound -> {
+                    var allGone = clients.allGone();
                     connections.shutdown();
-                    return clients.allGone().completeOnTimeout(null, limit.toMillis(), TimeUnit.MILLISECONDS);
+                    return allGone.completeOnTimeout(null, limit.toMillis(), TimeUnit.MILLISECONDS);
                 })
                 .thenApply(gone -> Done.getInstance());
     }

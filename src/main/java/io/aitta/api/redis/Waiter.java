@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import io.aitta.kv.redis.Blocking;
+import io.aitta.kv.redis.BlockingPops;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.PartitionAccess.Wait;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -57,6 +58,7 @@ final class Waiter implements Plan {
                 .partitions()
                 .await(step.write(), request.services.deadline(), response::complete);
         request.client.waiter = this;
+        run.unsentPop = isPop() && !run.isSilent ? this : null;
         if (blocking.timeoutMillis() > 0) {
             // Unlike Pekko's scheduler, this one accepts any delay, and forgets a canceled task at once.
             var timer = new CompletableFuture<Void>()
@@ -72,6 +74,17 @@ final class Waiter implements Plan {
             request.client.collected.resize(step.outcomeHeapBytes());
             return step.error == null && step.outcome.hasCanceled() ? interruption.get() : attempt.next();
         });
+    }
+
+    /** Whether the reply is the only copy of what the command takes, so that {@link #abandon} puts it back. */
+    boolean isPop() {
+        return BlockingPops.includes(request.command.name());
+    }
+
+    /** Ends the wait, and puts back what it has taken. The caller must never send the reply. */
+    void abandon() {
+        interruption.compareAndSet(null, Reply.NONE);
+        wait.abandon(request.services.deadline());
     }
 
     /** Whether the first attempt has found nothing. */

@@ -187,6 +187,14 @@ public interface PartitionAccess {
          * @param deadlineNanos if the primary cannot be asked until then, the outcome is unknown
          */
         void cancel(long deadlineNanos);
+
+        /**
+         * Cancels the wait, and promises that its result has reached no client and never will. What a blocking pop has
+         * taken, or still takes, is then put back. May be called before or after the response, and more than once.
+         *
+         * @param deadlineNanos as for {@link #cancel}
+         */
+        void abandon(long deadlineNanos);
     }
 
     /** The time by which keys expire, in milliseconds since 1970; not always that of this node's own clock. */
@@ -244,7 +252,8 @@ public interface PartitionAccess {
 
     /**
      * Runs a blocking Redis command, in order with the writes. If it finds nothing, it waits at the primary, and through
-     * any outage, until a write serves it or it is canceled.
+     * any outage, until a write serves it or it is canceled. If the response is an unknown outcome, and a pop later turns
+     * out to have taken elements, they are put back.
      *
      * @param deadlineNanos for sending its first attempt
      * @param observer called once, by any thread; must not block

@@ -15,6 +15,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.ReplicaStore;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -38,6 +39,11 @@ class Proposer {
 
     /** While uncommitted entries take this much memory, the next batch waits for their commit. */
     private static final long MAX_PENDING_BYTES = 8 << 20;
+
+    static final Duration ASKED_LANES_INTERVAL = Duration.ofMillis(100);
+
+    /** The deadline of the write that serves waiters. If it is rejected, the next poll of any lane serves them. */
+    private static final long WAKE_UP_NANOS = Duration.ofSeconds(1).toNanos();
 
     /**
      * A write in a log entry.
@@ -149,6 +155,27 @@ class Proposer {
         }
     }
 
+    /** Whether {@link #checkAskedLanes} must be called after {@link #ASKED_LANES_INTERVAL}. */
+    boolean hasAskedLane() {
+        return evaluator != null && evaluator.hasAskedLane();
+    }
+
+    /**
+     * Forgets the lanes that have not answered in time. If other waiters can be served now, an empty write makes the replica
+     * evaluate an entry for them.
+     */
+    void checkAskedLanes() {
+        if (evaluator == null) {
+            return;
+        }
+        evaluator.countSilence(ASKED_LANES_INTERVAL.toMillis());
+        if (evaluator.hasNews()) {
+            long now = local.nowNanos();
+            var removal = List.of(Operations.removeExpired(1));
+            local.actor().tell(new Replica.Write(0, null, false, now, now + WAKE_UP_NANOS, response -> {}, 0, removal));
+        }
+    }
+
     /** Called when the log has stopped. */
     void close() {
         if (evaluator != null) {
@@ -187,6 +214,7 @@ class Proposer {
         if (evaluator == null) {
             ReplicaStore store = local.store();
             evaluator = new Evaluator(store.rows(), store.applyState(), timeLimit)
+                    .onNode(status.primary().orElseThrow().value())
                     .sharing(local.writeMemory)
                     .countingSubscribers(local::subscribersOf)
                     .inRecoveryEpoch(status.term().recoveryEpoch());

@@ -76,6 +76,11 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         INSTANCE
     }
 
+    /** Sent by a timer while the primary waits for a sign of life from the node of a blocked client. */
+    private enum CheckAskedLanes implements Command {
+        INSTANCE
+    }
+
     /** Asks for a report on the group; empty unless this is its primary. */
     record Inspect(CompletableFuture<Optional<PartitionReport>> response) implements Command {}
 
@@ -246,6 +251,11 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
         if (command instanceof ConnectionLost lost) {
             proposer.forgetWaitersOf(lost.node());
+            return Effect().none();
+        }
+        if (command instanceof CheckAskedLanes) {
+            proposer.checkAskedLanes();
+            scheduleAskedLanesCheck();
             return Effect().none();
         }
         if (command instanceof SplitIfDue) {
@@ -462,6 +472,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         Round.beforeSlowStep();
         var proposal = local.stalls.watch(() -> proposer.evaluate(writes, mostOperations, status));
         inFlight.propose(proposal);
+        scheduleAskedLanesCheck();
         if (proposal.entry() == null) {
             parent.tell(new Replica.Appended(List.of()));
             return Effect().none();
@@ -470,6 +481,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         effects.expectBatch(proposal.entry().length);
         replicaContext.replicas().pacer().proposed(proposal.entry().length, local.nowNanos());
         return decide(new Input.Propose(proposal.entry()), state);
+    }
+
+    private void scheduleAskedLanesCheck() {
+        if (proposer.hasAskedLane() && !timers.isTimerActive(CheckAskedLanes.INSTANCE)) {
+            timers.startSingleTimer(CheckAskedLanes.INSTANCE, Proposer.ASKED_LANES_INTERVAL);
+        }
     }
 
     private Effect<BinlogEvent, BinlogState> splitIfDue(BinlogState state) {

@@ -297,8 +297,9 @@ final class Lane {
         var rest = writes.subList(replies.size(), writes.size());
         releaseNewWaiters(rest);
         putBack(rest);
-        takeTurns(writes.get(replies.size() - 1).call);
-        if (!misrouted.isEmpty()) {
+        if (misrouted.isEmpty()) {
+            takeTurns(writes.get(replies.size() - 1).call);
+        } else {
             redirect(misrouted);
         }
     }

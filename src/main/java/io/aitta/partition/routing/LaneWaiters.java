@@ -170,8 +170,8 @@ final class LaneWaiters {
     }
 
     void end(QueuedWait waiter, WriteReply reply) {
-        waiter.isOver = true;
         release(waiter);
+        waiter.end(reply, table);
         lane.complete(waiter, reply);
     }
 }

@@ -91,6 +91,11 @@ final class Lanes {
             public void cancel(long cancelDeadlineNanos) {
                 table.change(() -> waiter.cancel(cancelDeadlineNanos));
             }
+
+            @Override
+            public void abandon(long cancelDeadlineNanos) {
+                table.change(() -> waiter.abandon(cancelDeadlineNanos, table));
+            }
         };
     }
 

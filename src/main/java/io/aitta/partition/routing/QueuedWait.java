@@ -3,6 +3,7 @@ package io.aitta.partition.routing;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess.Response;
 import io.aitta.partition.replica.PartitionAccess.Write;
+import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import java.util.function.Consumer;
 
@@ -26,6 +27,12 @@ final class QueuedWait extends QueuedWrite {
 
     boolean isCanceled;
     boolean wasSentAsCancel;
+
+    /** Whether the caller has promised that no client gets the result. */
+    private boolean isAbandoned;
+
+    /** The result that the caller was given, and may still abandon; null if there is none. */
+    private WriteReply.Done result;
 
     /** Whether the primary has told it to try again since it was last sent. */
     boolean mustTryAgain;
@@ -53,9 +60,33 @@ final class QueuedWait extends QueuedWrite {
         }
     }
 
-    /** A command makes its first attempt, however short its timeout is. */
+    void abandon(long cancelDeadlineNanos, TableLanes table) {
+        isAbandoned = true;
+        cancel(cancelDeadlineNanos);
+        putBackResult(table);
+    }
+
+    /** Takes the primary's final response. Must be called before the caller gets it. */
+    void end(WriteReply reply, TableLanes table) {
+        isOver = true;
+        result = reply instanceof WriteReply.Done done ? done : null;
+        // A caller that has its response already was told that the outcome is unknown.
+        if (isAbandoned || isComplete) {
+            putBackResult(table);
+        }
+    }
+
+    private void putBackResult(TableLanes table) {
+        if (result != null) {
+            Operations.putBack(write.operation(), result.decode())
+                    .ifPresent(operation -> table.add(new QueuedPutBack(write, operation)));
+            result = null;
+        }
+    }
+
+    /** A command makes its first attempt, however short its timeout is, unless nobody wants its result. */
     boolean mustCancel() {
-        return isComplete || isCanceled && since != 0;
+        return isComplete || isAbandoned || isCanceled && since != 0;
     }
 
     @Override

@@ -18,7 +18,9 @@
  * oldest of them in the same entry, and puts the result into its lane's mailbox, a session that the lane empties with
  * one long poll ({@code LaneWaiters}). Waiters are soft state: after a failover or split the poll shows a new epoch,
  * and the lane registers them again. The primary looks in the mailbox first, so nobody is served twice. A timeout is a
- * request in the lane, so it cannot cross a pop.
+ * request in the lane, so it cannot cross a pop. Before the primary pops for a lane that it has not heard from just now, it
+ * responds to the lane's poll and awaits the next one, which shows that the node is alive. If a result reaches its node but
+ * no client, the node returns the elements with a write of its own ({@code QueuedPutBack}).
  *
  * <h2>Reads</h2>
  *

@@ -63,6 +63,21 @@ class BlockingTest extends RedisNodeFixture {
         expect(send(client, "RPUSH q 1", "BLPOP q 0"), "1", "[q, 1]");
     }
 
+    /** The slow script keeps the pop from being evaluated until the node has seen the end of the connection. */
+    @Test
+    void anElementThatIsPoppedForAClosedConnectionGoesBack() {
+        expect(send(client, "RPUSH q first second"), "2");
+        var busy = connect();
+        busy.send("EVAL", "for i = 1, 3e7 do end", "1", "q");
+        Await.until("the script is sent", () -> ((String) client.call("CLIENT", "LIST")).contains("cmd=eval"));
+        var gone = send(connect(), "BLPOP q 0");
+        gone.endRequests();
+
+        assertThat(gone.isClosed()).as("closed without a reply").isTrue();
+        Await.until("the element is back", () -> client.call("LRANGE", "q", "0", "-1")
+                .equals(List.of("first", "second")));
+    }
+
     @Test
     void anEntryWakesAllReadersButOneConsumerOfAGroup() {
         expect(send(client, "XADD s 1-0 f old", "XGROUP CREATE s g $"), "1-0", "OK");

@@ -107,7 +107,7 @@ public final class RespClient implements AutoCloseable {
     }
 
     /** Whether the other side has closed the connection, and nothing more came. */
-    boolean isClosed() {
+    public boolean isClosed() {
         try {
             return in.read() < 0;
         } catch (SocketTimeoutException stillOpen) {

@@ -15,7 +15,8 @@ import java.util.TreeSet;
 
 /**
  * A list in a {@link ShellWorld}. One node pushes rising numbers without waiting for the responses, and one consumer pops
- * them with blocking commands, at any node. So it must see them rise, and miss only those that an unknown outcome explains.
+ * them with blocking commands, at any node. So it must see them rise, and never see one twice. A wait with an unknown outcome
+ * explains one number that is missing, or that was put back and so comes late.
  */
 final class ShellQueue {
     private static final long MILLI = 1_000_000;
@@ -136,11 +137,15 @@ final class ShellQueue {
 
     void check() {
         world.trace("%s: %d pushes, %d pops, %d unknown waits", key, pushers.size(), popped.size(), unknownWaits);
+        var late = new TreeSet<Integer>();
         for (int i = 0; i < popped.size(); i++) {
             int number = popped.get(i);
             for (int earlier : popped.subList(0, i)) {
-                if (earlier >= number && pushers.get(earlier) == pushers.get(number)) {
-                    throw new AssertionError(key + " had " + number + " after " + earlier);
+                if (earlier == number) {
+                    throw new AssertionError(key + " had " + number + " twice");
+                }
+                if (earlier > number && pushers.get(earlier) == pushers.get(number)) {
+                    late.add(number);
                 }
             }
             if (rejected.contains(number)) {
@@ -148,8 +153,9 @@ final class ShellQueue {
             }
         }
         popped.forEach(acknowledged::remove);
-        if (acknowledged.size() > unknownWaits) {
-            throw new AssertionError(key + " has lost " + acknowledged + ", with " + unknownWaits + " unknown waits");
+        if (acknowledged.size() + late.size() > unknownWaits) {
+            throw new AssertionError(key + " has lost " + acknowledged + " and had " + late + " late, with "
+                    + unknownWaits + " unknown waits");
         }
         if (poppedInQuiet == 0) {
             throw new AssertionError("nothing was popped from " + key + " in the quiet phase");

@@ -14,5 +14,15 @@ enum LaneBug {
     /** A cancellation succeeds although the waiter was served. */
     TIMEOUT_CROSSES_POP,
     /** A waiter that registers again loses its place. */
-    WAITER_LOSES_PLACE
+    WAITER_LOSES_PLACE,
+    /** The primary pops for a node without asking whether it is alive. */
+    POPS_FOR_SILENT_NODE,
+    /** The primary waits for ever for a node that does not answer. */
+    ASK_NEVER_TIMES_OUT,
+    /** A new waiter takes the element that is held for an older one. */
+    HELD_ELEMENT_IS_TAKEN,
+    /** The elements that no client has received are discarded. */
+    PUT_BACK_IS_DROPPED,
+    /** A batch that puts elements back is not recognized when it is sent again. */
+    PUT_BACK_IS_REPEATED
 }

@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -92,6 +93,9 @@ final class LaneLedger {
 
         private boolean wasInLostEntry;
 
+        /** Whether its list had further elements after this waiter took one. */
+        private boolean hasLeftElements;
+
         /** The log index at which it first waited. */
         private long since = Long.MAX_VALUE;
 
@@ -148,7 +152,9 @@ final class LaneLedger {
 
     private Optional<Item> causeOf(Change change) {
         String key = change.getKey().toStringUtf8();
-        if (change.getKind() == Change.Kind.RANGE_DELETED) {
+        if (key.equals(LaneJobs.KEY)) {
+            return Optional.empty();
+        } else if (change.getKind() == Change.Kind.RANGE_DELETED) {
             return Optional.of(item(change.getTo().substring(1)));
         } else if (change.getKind() == Change.Kind.SET) {
             return Optional.of(item(change.getValue()));
@@ -211,6 +217,7 @@ final class LaneLedger {
         } else if (item.kind == Kind.WAIT) {
             String element = change.getFields(0).getValue().toStringUtf8();
             world.check(element.equals(list.poll()), () -> item + " took " + element + ", which was not the first");
+            item.hasLeftElements = !list.isEmpty();
             return element;
         }
         return Long.toString(change.getVersion());
@@ -226,9 +233,19 @@ final class LaneLedger {
         return waiter;
     }
 
-    /** @param passedOver the waiters that were registered both before and after the entry */
-    void checkOldestFirst(List<Item> served, List<Item> passedOver) {
+    /**
+     * While the primary asks the node of the oldest waiter, an arriving command may take an element, but not the last one.
+     *
+     * @param waitedBefore the waiters that were registered before the entry
+     * @param waitAfter those that are registered after it
+     * @param isAsking whether a node was being asked before or after the entry
+     */
+    void checkOldestFirst(List<Item> served, List<Item> waitedBefore, Collection<Item> waitAfter, boolean isAsking) {
+        var passedOver = waitedBefore.stream().filter(waitAfter::contains).toList();
         for (var lucky : served) {
+            if (isAsking && lucky.hasLeftElements && !waitedBefore.contains(lucky)) {
+                continue;
+            }
             for (var other : passedOver) {
                 world.check(
                         lucky.tag != other.tag || lucky.since <= other.since,

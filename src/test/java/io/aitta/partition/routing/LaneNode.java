@@ -37,14 +37,15 @@ final class LaneNode implements Placements {
             ErrorReason.NO_PRIMARY, ErrorReason.NO_QUORUM, ErrorReason.OVERLOADED, ErrorReason.DEADLINE_EXCEEDED);
 
     final String name;
+    final Lanes lanes;
 
     private final LaneWorld world;
-    private final Lanes lanes;
     private final List<Runnable> cancellations = new ArrayList<>();
 
     private List<PartitionInfo> topology;
     private boolean isGone;
     private long cutUntilNanos;
+    private boolean isDead;
 
     LaneNode(LaneWorld world, String name) {
         this.world = world;
@@ -60,6 +61,16 @@ final class LaneNode implements Placements {
         world.time.after(50 * MILLI, this::sweep);
     }
 
+    /** From now on the node sends nothing, and receives nothing. No primary is told. */
+    void die() {
+        world.trace(() -> name + " dies");
+        isDead = true;
+    }
+
+    boolean isDead() {
+        return isDead;
+    }
+
     void learn() {
         topology = world.topology;
         isGone = world.isDropped;
@@ -73,6 +84,10 @@ final class LaneNode implements Placements {
         } else {
             write();
         }
+        maybeCutOff();
+    }
+
+    void maybeCutOff() {
         if (world.happens(0.003)) {
             cutUntilNanos = world.time.nanos() + world.random.nextLong(4_000 * MILLI);
         }
@@ -131,7 +146,7 @@ final class LaneNode implements Placements {
         cancellations.forEach(Runnable::run);
     }
 
-    private long deadline() {
+    long deadline() {
         return world.time.nanos() + MILLI * (world.isQuiet ? 400 : world.pick(List.of(1, 30, 300, 300, 2_000)));
     }
 
@@ -168,11 +183,14 @@ final class LaneNode implements Placements {
     // ---- the network --------------------------------------------------------------------------------------------
 
     private void send(Lanes.Attempt attempt, Consumer<List<WriteReply>> then) {
+        if (isDead) {
+            return;
+        }
         long number = ++world.attempts;
         world.trace(() -> name + " sends #" + number + " " + LanePrimary.describe(attempt));
         var isSettled = new AtomicBoolean();
         Consumer<List<WriteReply>> settle = replies -> {
-            if (!isSettled.getAndSet(true)) {
+            if (!isSettled.getAndSet(true) && !isDead) {
                 world.trace(() -> "#" + number + " gets "
                         + replies.stream().map(LaneLedger::describe).toList());
                 try {
@@ -218,7 +236,7 @@ final class LaneNode implements Placements {
         } else if (world.happens(0.02) && attempt.operations().stream().allMatch(Operations::adds)) {
             respond.accept(List.of(new Rejection(ErrorReason.DISK_FULL, "full")));
         } else {
-            primary.take(attempt, respond);
+            primary.take(name, attempt, respond);
         }
     }
 

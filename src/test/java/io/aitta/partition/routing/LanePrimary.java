@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.Commands;
 import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.MemoryPartition;
@@ -35,7 +36,7 @@ final class LanePrimary {
     private static final byte[] CANCELED =
             Outcome.newBuilder().setCanceled(true).build().toByteArray();
 
-    private record Received(Lanes.Attempt attempt, Consumer<List<WriteReply>> respond) {}
+    private record Received(String node, Lanes.Attempt attempt, Consumer<List<WriteReply>> respond) {}
 
     private record Poll(String node, Received received) {}
 
@@ -43,9 +44,11 @@ final class LanePrimary {
 
     /**
      * @param mayBeFull whether it had so little room that waiters may have to wait for the next one
+     * @param isAsking whether a lane was asked for a sign of life before or after it was evaluated
      * @param forgotten the nodes whose waiters were forgotten after it was evaluated
      */
-    private record Entry(byte[] data, List<Evaluated> batches, boolean mayBeFull, List<String> forgotten) {}
+    private record Entry(
+            byte[] data, List<Evaluated> batches, boolean mayBeFull, boolean isAsking, List<String> forgotten) {}
 
     private final LaneWorld world;
     private final PartitionId id;
@@ -53,7 +56,9 @@ final class LanePrimary {
     private final List<Received> queue = new ArrayList<>();
     private final Map<ByteString, Poll> polls = new LinkedHashMap<>();
     private final ArrayDeque<Entry> uncommitted = new ArrayDeque<>();
-    private final Set<ByteString> lanes = new HashSet<>();
+
+    /** The node of each lane that has had waiters, except the lanes of {@link LaneJobs}. */
+    private final Map<ByteString, String> lanes = new LinkedHashMap<>();
 
     /** The waiters that the evaluator must know, as of the committed entries, by their lanes and numbers. */
     private final Map<List<Object>, Item> registered = new LinkedHashMap<>();
@@ -61,17 +66,22 @@ final class LanePrimary {
     private final Set<SessionStamp> committedStamps = new HashSet<>();
 
     private Evaluator evaluator;
+    private boolean isTimerActive;
 
     LanePrimary(LaneWorld world, PartitionId id, MemoryPartition store) {
         this.world = world;
         this.id = id;
         this.store = store;
-        this.evaluator = store.newEvaluator();
+        this.evaluator = newEvaluator();
+    }
+
+    private Evaluator newEvaluator() {
+        return store.newEvaluator().onNode(world.planted == LaneBug.POPS_FOR_SILENT_NODE ? LaneJobs.MORTAL_NODE : "n1");
     }
 
     /** It ignores deadlines, so an attempt may be arbitrarily late. */
-    void take(Lanes.Attempt attempt, Consumer<List<WriteReply>> respond) {
-        queue.add(new Received(attempt, respond));
+    void take(String node, Lanes.Attempt attempt, Consumer<List<WriteReply>> respond) {
+        queue.add(new Received(node, attempt, respond));
         world.within(3, this::evaluate);
     }
 
@@ -79,6 +89,8 @@ final class LanePrimary {
         if (queue.isEmpty()) {
             return;
         }
+        queue.forEach(received -> world.jobs.heardFrom(received.node));
+        boolean wasAsking = evaluator.hasAskedLane();
         queue.removeIf(this::park);
         if (queue.isEmpty() && !evaluator.hasNews()) {
             return;
@@ -91,7 +103,13 @@ final class LanePrimary {
                 hasFewBytes ? world.random.nextInt(400) : SizeLimits.BATCH,
                 hasFewOperations ? 1 + world.random.nextInt(3) : Integer.MAX_VALUE);
         world.check(result.bugs().isEmpty(), () -> result.bugs().toString());
-        var entry = new Entry(result.entry(), new ArrayList<>(), hasFewBytes || hasFewOperations, new ArrayList<>());
+        var entry = new Entry(
+                result.entry(),
+                new ArrayList<>(),
+                hasFewBytes || hasFewOperations,
+                wasAsking || evaluator.hasAskedLane(),
+                new ArrayList<>());
+        startTimerIfAsking();
         for (var outcomes : result.responses()) {
             var batch = new Evaluated(queue.remove(0), outcomes);
             entry.batches.add(batch);
@@ -111,6 +129,27 @@ final class LanePrimary {
         world.within(3, this::evaluate);
     }
 
+    /** As {@code Proposer.checkAskedLanes}. */
+    private void startTimerIfAsking() {
+        if (isTimerActive || !evaluator.hasAskedLane() || world.planted == LaneBug.ASK_NEVER_TIMES_OUT) {
+            return;
+        }
+        isTimerActive = true;
+        world.time.after(100 * LaneWorld.MILLI, () -> {
+            isTimerActive = false;
+            evaluator.countSilence(100);
+            lanes.forEach((lane, node) -> {
+                if (!evaluator.hasLane(lane)) {
+                    noteForgotten(node);
+                }
+            });
+            if (evaluator.hasNews()) {
+                take("", new Lanes.Attempt(id, null, false, List.of(Operations.removeExpired(1)), 0), replies -> {});
+            }
+            startTimerIfAsking();
+        });
+    }
+
     private boolean park(Received received) {
         var poll = Operations.pollOf(received.attempt.operations().get(0));
         poll.ifPresent(it -> {
@@ -127,8 +166,27 @@ final class LanePrimary {
             stamp = stamp.toBuilder().clearAcknowledgedBelow().build();
         } else if (world.planted == LaneBug.WAITER_LOSES_PLACE) {
             operations = operations.stream().map(LanePrimary::withoutPlace).toList();
+        } else if (world.planted == LaneBug.HELD_ELEMENT_IS_TAKEN) {
+            operations = operations.stream().map(LanePrimary::withShortTimeout).toList();
+        } else if (world.planted == LaneBug.PUT_BACK_IS_DROPPED) {
+            operations = operations.stream()
+                    .map(operation -> decode(operation).hasPutBack() ? Commands.write("lpop", "none{a}") : operation)
+                    .toList();
+        } else if (world.planted == LaneBug.PUT_BACK_IS_REPEATED
+                && operations.stream().allMatch(operation -> decode(operation).hasPutBack())) {
+            stamp = null;
         }
         return new Evaluator.Request(stamp, operations);
+    }
+
+    /** A command with a short timeout does not wait for its turn. */
+    private static byte[] withShortTimeout(byte[] encoded) {
+        var operation = decode(encoded).toBuilder();
+        if (operation.hasWait()) {
+            var command = operation.getRedisBuilder().getCommandsBuilder(0);
+            command.setArguments(command.getArgumentsCount() - 1, ByteString.copyFromUtf8("0.1"));
+        }
+        return operation.build().toByteArray();
     }
 
     private static byte[] withoutPlace(byte[] encoded) {
@@ -149,9 +207,9 @@ final class LanePrimary {
         entry.batches.forEach(this::followWaiters);
         var served = world.ledger.committed(effects, store.slots());
         registered.values().removeIf(Item::isApplied);
-        waitedBefore.retainAll(registered.values());
-        world.ledger.checkOldestFirst(served, waitedBefore);
-        if (!entry.mayBeFull) {
+        world.ledger.checkOldestFirst(served, waitedBefore, registered.values(), entry.isAsking);
+        world.jobs.committed(effects, store);
+        if (!entry.mayBeFull && !entry.isAsking) {
             registered.values().forEach(world.ledger::checkHasNothingToTake);
         }
         entry.forgotten.forEach(this::unregister);
@@ -162,14 +220,15 @@ final class LanePrimary {
 
     private void followWaiters(Evaluated batch) {
         var attempt = batch.received.attempt;
-        boolean isFirst = attempt.stamp() != null && committedStamps.add(attempt.stamp());
+        boolean isFirst =
+                attempt.stamp() != null && batch.received.node.startsWith("n") && committedStamps.add(attempt.stamp());
         for (int i = 0; isFirst && i < attempt.operations().size(); i++) {
             var operation = decode(attempt.operations().get(i));
             if (operation.hasCancel()) {
                 // Even if it did not fit into the entry.
                 registered.remove(identityOf(operation.getCancel()));
             } else if (i < batch.outcomes.size() && isWaiting(batch.outcomes.get(i))) {
-                lanes.add(operation.getWait().getLane());
+                lanes.put(operation.getWait().getLane(), batch.received.node);
                 if (!world.hasTinyMailboxes) {
                     registered.put(identityOf(operation.getWait()), world.ledger.registered(operation, store.index()));
                 }
@@ -223,7 +282,7 @@ final class LanePrimary {
     }
 
     private void replaceEvaluator() {
-        evaluator = store.newEvaluator();
+        evaluator = newEvaluator();
         registered.clear();
         endPolls(poll -> true);
     }
@@ -237,6 +296,10 @@ final class LanePrimary {
         world.trace(() -> id + " forgets the waiters of " + node);
         evaluator.forgetWaitersOf(node);
         endPolls(poll -> poll.node.equals(node));
+        noteForgotten(node);
+    }
+
+    private void noteForgotten(String node) {
         if (uncommitted.isEmpty()) {
             unregister(node);
         } else {
@@ -271,7 +334,7 @@ final class LanePrimary {
 
     void checkMailboxesAreEmpty() {
         world.check(
-                world.isDropped || lanes.stream().allMatch(lane -> store.deliveriesFor(lane) == 0),
+                world.isDropped || lanes.keySet().stream().allMatch(lane -> store.deliveriesFor(lane) == 0),
                 () -> id + " keeps deliveries that were never acknowledged");
     }
 

@@ -21,13 +21,15 @@ class LaneSimulationTest {
         var single = Long.getLong("aitta.lanes.seed");
         long first = single != null ? single : 1;
         long count = single != null ? 1 : Tier.seeds("aitta.lanes.seeds", 10, 80);
+        var jobs = new LaneJobs.Counts(0, 0, 0, 0);
         for (long seed = first; seed < first + count; seed++) {
             try {
-                new LaneWorld(seed, LaneBug.NONE, single != null).run();
+                jobs = jobs.plus(new LaneWorld(seed, LaneBug.NONE, single != null).run());
             } catch (AssertionError | RuntimeException broken) {
                 throw new AssertionError("-Daitta.lanes.seed=" + seed + ": " + broken, broken);
             }
         }
+        System.out.println("The jobs of " + count + " worlds: " + jobs);
     }
 
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */

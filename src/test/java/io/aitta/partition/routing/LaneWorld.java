@@ -37,6 +37,9 @@ final class LaneWorld {
     /** Then waiters are often told to try again, and so lose their turn. */
     final boolean hasTinyMailboxes;
 
+    /** Then the partitions keep fewer sessions than there are lanes. */
+    final boolean evictsSessions;
+
     final VirtualTime time = new VirtualTime();
     final LaneLedger ledger = new LaneLedger(this);
 
@@ -47,8 +50,10 @@ final class LaneWorld {
     boolean isQuiet;
     boolean isDropped;
     long attempts;
+    LaneJobs jobs;
 
     private final List<LaneNode> nodes = new ArrayList<>();
+    private final List<LaneNode> workerNodes = new ArrayList<>();
     private final Map<Integer, Queue<Split>> dueSplits = new HashMap<>();
     private final boolean isTraced;
 
@@ -64,14 +69,20 @@ final class LaneWorld {
         this.isTraced = isTraced;
         this.hostility = pick(List.of(0.2, 1.0, 1.0, 2.5));
         this.hasTinyMailboxes = random.nextInt(4) == 0;
+        this.evictsSessions = random.nextInt(3) == 0 || hasTinyMailboxes;
     }
 
     /** @throws AssertionError telling what went wrong */
-    void run() {
-        var store = new MemoryPartition(pick(List.of(2, 5, 1024, 1024)), hasTinyMailboxes ? 1 : 8 << 20);
+    LaneJobs.Counts run() {
+        var store = new MemoryPartition(evictsSessions ? pick(List.of(2, 5)) : 1024, hasTinyMailboxes ? 1 : 8 << 20);
         primaries.put(0, new LanePrimary(this, FIRST, store));
         for (int i = 1; i <= 3; i++) {
             nodes.add(new LaneNode(this, "n" + i));
+        }
+        workerNodes.addAll(List.of(new LaneNode(this, "w1"), new LaneNode(this, LaneJobs.MORTAL_NODE)));
+        jobs = new LaneJobs(this, workerNodes.get(0), workerNodes.get(1));
+        if (random.nextBoolean()) {
+            within(TROUBLE_MILLIS, workerNodes.get(1)::die);
         }
         for (int splits = random.nextInt(5); splits > 0; splits--) {
             within(TROUBLE_MILLIS, this::split);
@@ -87,6 +98,8 @@ final class LaneWorld {
         pass(RECOVERY_MILLIS);
         ledger.checkNobodyWaitsInVain();
         primaries.values().forEach(LanePrimary::checkMailboxesAreEmpty);
+        var counts = jobs.check();
+        jobs.stop();
 
         nodes.forEach(LaneNode::writeToEverySlot);
         pass(500);
@@ -100,10 +113,15 @@ final class LaneWorld {
         if (!isDropped) {
             primaries.values().forEach(LanePrimary::checkAtRest);
         }
+        pass(0);
+        return counts;
     }
 
     private void act() {
         pick(nodes).act();
+        if (random.nextInt(4) == 0) {
+            jobs.push(pick(nodes));
+        }
         var primary = pick(List.copyOf(primaries.values()));
         if (happens(0.03)) {
             primary.failOver();
@@ -125,6 +143,7 @@ final class LaneWorld {
                         .build());
         within(pick(List.of(5, 500)), () -> List.copyOf(primaries.values()).forEach(LanePrimary::splitIfDue));
         nodes.forEach(node -> within(pick(List.of(5, 1_000)), node::learn));
+        workerNodes.forEach(node -> within(1_000, node::learn));
     }
 
     Queue<Split> dueSplitsOf(int partition) {
@@ -135,6 +154,7 @@ final class LaneWorld {
         trace(() -> "the table is dropped");
         isDropped = true;
         nodes.forEach(node -> within(500, node::learn));
+        workerNodes.forEach(node -> within(500, node::learn));
     }
 
     private void pass(long millis) {

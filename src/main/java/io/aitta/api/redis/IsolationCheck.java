@@ -1,0 +1,47 @@
+package io.aitta.api.redis;
+
+import java.time.Duration;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Disconnects the blocked clients and subscribers of a node that has been cut off from the majority for the request
+ * deadline, so that they can fail over. Other clients learn of the outage from their errors, but these would wait for ever.
+ * A client that connects during the outage gets a full deadline too. Runs periodically, on one thread at a time.
+ */
+final class IsolationCheck implements Runnable {
+    static final Duration INTERVAL = Duration.ofMillis(500);
+
+    private static final Logger LOG = LoggerFactory.getLogger(IsolationCheck.class);
+
+    private final Services services;
+
+    /** For how long every check has found the node cut off. Counts intervals, so that a pause of this node adds nothing. */
+    private Duration cutOffFor = Duration.ZERO;
+
+    IsolationCheck(Services services) {
+        this.services = services;
+    }
+
+    @Override
+    public void run() {
+        cutOffFor = services.routing().now().isCutOff() ? cutOffFor.plus(INTERVAL) : Duration.ZERO;
+        var deadline = services.node().deadline();
+        if (cutOffFor.compareTo(deadline) <= 0) {
+            return;
+        }
+        long connectedBeforeMillis = System.currentTimeMillis() - deadline.toMillis();
+        var waiting = services.clients().all().stream()
+                .filter(client -> client.waiter != null || client.subscriptionCount() > 0)
+                .filter(client -> client.sinceMillis <= connectedBeforeMillis)
+                .toList();
+        if (!waiting.isEmpty()) {
+            LOG.warn(
+                    "This node has not reached a majority of the nodes for {} s. Disconnecting {} blocked or subscribed"
+                            + " Redis clients, so that they can use another node",
+                    cutOffFor.toSeconds(),
+                    waiting.size());
+            waiting.forEach(client -> client.outbox.disconnect());
+        }
+    }
+}

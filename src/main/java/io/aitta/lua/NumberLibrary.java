@@ -8,6 +8,10 @@ import java.util.function.IntBinaryOperator;
 
 /** The {@code bit} library, and random numbers whose seed does not outlast a script. */
 final class NumberLibrary {
+    /** The multiplier of rand48, with which {@link Random#setSeed} scrambles its argument. */
+    private static final long MULTIPLIER = 0x5DEECE66DL;
+
+    /** The same generator as Redis's rand48, so that a script that sets a seed gets the same numbers. */
     private final Random random = new Random();
 
     void reset() {
@@ -29,7 +33,7 @@ final class NumberLibrary {
         functions.put("bit.tohex", NumberLibrary::toHex);
         functions.put("math.random", this::random);
         functions.put("math.randomseed", stack -> {
-            random.setSeed((long) stack.number(1));
+            random.setSeed(((long) stack.number(1) << 16 | 0x330E) ^ MULTIPLIER);
             return 0;
         });
     }
@@ -53,9 +57,10 @@ final class NumberLibrary {
     }
 
     private int random(LuaStack stack) {
+        double fraction = (double) ((random.nextInt() >>> 1) % Integer.MAX_VALUE) / Integer.MAX_VALUE;
         int bounds = stack.size();
         if (bounds == 0) {
-            return stack.push(random.nextDouble());
+            return stack.push(fraction);
         } else if (bounds > 2) {
             throw new LuaError("wrong number of arguments");
         }
@@ -64,6 +69,6 @@ final class NumberLibrary {
         if (min > max) {
             throw stack.badArgument(bounds, "interval is empty");
         }
-        return stack.push(random.nextLong(min, max + 1));
+        return stack.push(Math.floor(fraction * (max - min + 1)) + min);
     }
 }

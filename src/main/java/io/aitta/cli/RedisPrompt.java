@@ -40,7 +40,7 @@ final class RedisPrompt implements AutoCloseable {
                     DataCommands.all().stream().map(DataCommand::name),
                     Stream.of(
                             ("cluster command config dbsize discard echo eval eval_ro exec hscan info keys multi ping "
-                                            + "pubsub randomkey role scan script slowlog time unwatch wait")
+                                            + "pubsub randomkey role scan script slowlog unwatch wait")
                                     .split(" ")))
             .collect(Collectors.toUnmodifiableSet());
 

@@ -10,7 +10,11 @@ import java.util.Arrays;
  */
 public enum Feature {
     /** Everything in release 0.1.0. */
-    BASE(1);
+    BASE(1),
+    /** Redis's WATCH notices a key that was created and removed again, and writes that leave a key as it was. */
+    STRICT_WATCH(2),
+    /** Redis's TIME outside of scripts is an operation of a partition. */
+    TIME_OF_PARTITION(2);
 
     private final int version;
 

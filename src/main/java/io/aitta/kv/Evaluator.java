@@ -47,9 +47,7 @@ import java.util.function.ToIntFunction;
  *   <li>release an outcome only when its entry is committed, even if the entry changes nothing.
  * </ul>
  *
- * <p>The time is the newest timestamp in the log. So it does not go back when the next primary's clock is slightly
- * behind, and an expired key does not reappear. A timestamp more than {@link #MAX_AHEAD_MILLIS} ahead of this primary's
- * clock came from a wrong clock and is ignored.
+ * <p>The time is that of a {@link LogClock}, which continues from the newest timestamp in the log.
  *
  * <p>Every write increases the revision by one, and a key's version is the revision of its last write. A transaction,
  * the removal of a range and the removal of expired keys each count as one write. A delete counts even if the key is
@@ -140,6 +138,7 @@ public final class Evaluator {
     private final ArrayDeque<Pending> pending = new ArrayDeque<>();
 
     private final SlotRange slots;
+    private final LogClock clock;
     private long timestampMillis;
     private long revision;
 
@@ -164,6 +163,10 @@ public final class Evaluator {
 
     private WorkMemory memory = new WorkMemory(Long.MAX_VALUE);
     private ToIntFunction<Publication> subscribers = message -> 0;
+    private RemovalHistory history = new RemovalHistory(Long.MAX_VALUE);
+
+    /** Null until the first entry, before which {@link #inRecoveryEpoch} may still raise the revision. */
+    private RemovalHistory.OfPartition removals;
 
     private record Pending(RowBatch rows, long bytes, WorkMemory.Claim memory, List<SessionUpdate> sessions) {}
 
@@ -183,6 +186,7 @@ public final class Evaluator {
         slots = SlotRanges.of(applied);
         sessions = new SessionTable(store, slots, applied.getSessionFloorMillis(), limits);
         timestampMillis = applied.getTimestampMillis();
+        clock = new LogClock(timestampMillis);
         revision = applied.getRevision();
         position = applied.getAppliedIndex();
         mayHoldCollections = applied.getMayHoldCollections();
@@ -191,6 +195,12 @@ public final class Evaluator {
     /** As below, for one request without a stamp. */
     public Result evaluate(List<byte[]> operations, long nowMillis, long maxBytes) {
         return evaluate(List.of(new Request(null, operations)), nowMillis, maxBytes, Integer.MAX_VALUE);
+    }
+
+    /** As below, with the wall clock in Unix microseconds, which Redis's TIME shows. */
+    public Result evaluateAtMicros(List<Request> requests, long nowMicros, long maxBytes, int maxOperations) {
+        clock.advanceToMicros(nowMicros);
+        return evaluate(requests, LogClock.millisOf(nowMicros), maxBytes, maxOperations);
     }
 
     /**
@@ -227,10 +237,8 @@ public final class Evaluator {
     }
 
     private void advanceTime(long nowMillis) {
-        long aheadMillis = timestampMillis - nowMillis;
-        if (aheadMillis <= 0 || aheadMillis > MAX_AHEAD_MILLIS) {
-            timestampMillis = nowMillis;
-        }
+        clock.advanceToMillis(nowMillis);
+        timestampMillis = clock.millis();
         wallClockMillis = nowMillis;
         waiters.removeIf(lane -> nowMillis - lane.heardMillis > LANE_TIMEOUT_MILLIS);
     }
@@ -310,6 +318,16 @@ public final class Evaluator {
         return this;
     }
 
+    static long recoveryEpochOf(long revision) {
+        return revision >>> INDEX_BITS;
+    }
+
+    /** Must be called before the first entry. Without it, the evaluator has a history of its own. */
+    public Evaluator recordingRemovalsIn(RemovalHistory shared) {
+        history = shared;
+        return this;
+    }
+
     /** Limits the large entries of this partition and others together. The caller must then {@link #close} this. */
     public Evaluator sharing(WorkMemory shared) {
         memory = shared;
@@ -385,6 +403,11 @@ public final class Evaluator {
             rows.rejectGrowth(growthRejection);
             keys.countSubscribersWith(subscribers);
             position++;
+            if (removals == null) {
+                removals = history.begin(revision);
+            }
+            keys.onPrimary(clock, removals);
+            keys.seed(position);
         }
 
         void removeExpired() {
@@ -744,6 +767,7 @@ public final class Evaluator {
         Result finish() {
             var deliveries = respondToPolls();
             revision = keys.revision();
+            timestampMillis = clock.millis();
             for (var change : keys.changes()) {
                 long times = (change.getExpiresAtMillis() == 0 ? 0 : 1) + HashValue.timesIn(change);
                 owedRemovals += times * REMOVALS_PER_WRITE;

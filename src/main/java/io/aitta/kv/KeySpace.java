@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.RemovalHistory.Removal;
 import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
@@ -11,6 +12,7 @@ import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Published;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
@@ -45,11 +47,23 @@ public final class KeySpace {
     private final MeteredRows rows;
 
     private final SlotRange slots;
-    private final long timestampMillis;
     private final List<Change> changes = new ArrayList<>();
     private final List<Publication> published = new ArrayList<>(0);
     private final Lookups lookups = new Lookups();
 
+    /** What the current operation has removed. */
+    private final List<Removal> removals = new ArrayList<>(0);
+
+    /** The highest version that the current operation may have removed with all keys; 0 if it has not done that. */
+    private long flushedVersion;
+
+    /** Null unless this is a primary's view. */
+    private LogClock clock;
+
+    /** Null unless this is a primary's view. */
+    private RemovalHistory.OfPartition history;
+
+    private long timestampMillis;
     private long revision;
     private boolean mayHoldCollections;
     private boolean isReadOnly;
@@ -82,12 +96,21 @@ public final class KeySpace {
         this.mayHoldCollections = mayHoldCollections;
     }
 
-    /** A view for a read on any replica, which only the time limit bounds. Writing to it is a bug. */
+    /**
+     * A view for a read on any replica, which only the time limit bounds. Writing to it is a bug.
+     *
+     * @param revision the rows include all writes up to this one, and perhaps later ones
+     */
     static KeySpace readOnly(
-            RowReader rows, SlotRange slots, long nowMillis, TimeLimit timeLimit, WorkMemory.Claim memory) {
+            RowReader rows,
+            SlotRange slots,
+            long revision,
+            long nowMillis,
+            TimeLimit timeLimit,
+            WorkMemory.Claim memory) {
         var metered = new MeteredRows(rows, slots, timeLimit, memory);
         metered.allowAnyReads();
-        var keys = new KeySpace(metered, slots, nowMillis, 0, true);
+        var keys = new KeySpace(metered, slots, nowMillis, revision, true);
         keys.isReadOnly = true;
         return keys;
     }
@@ -117,6 +140,23 @@ public final class KeySpace {
     /** The version of a key; 0 if it is missing. */
     public long versionOf(ByteString key) {
         return get(key).map(StoredValue::getVersion).orElse(0L);
+    }
+
+    /** Whether a key may have been written, or has expired, since WATCH read it. Only on the primary. */
+    public boolean mayHaveChanged(WatchedKey watched) {
+        var key = watched.getKey();
+        if (versionOf(key) != watched.getVersion()) {
+            return true;
+        } else if (!watched.hasRevision()) {
+            return false;
+        } else if (Evaluator.recoveryEpochOf(watched.getRevision()) != Evaluator.recoveryEpochOf(revision)) {
+            // A forced recovery may have undone a write that the client has seen.
+            return true;
+        }
+        // If the key was missing and is missing, a value in between has either expired in its row, or was removed.
+        return watched.getVersion() == 0
+                && (row(key).map(StoredValue::getVersion).orElse(0L) > watched.getRevision()
+                        || history.mayHaveRemoved(key, watched.getRevision()));
     }
 
     /** Like {@link #get(ByteString)}, for an operation on one type. */
@@ -154,9 +194,10 @@ public final class KeySpace {
         return random;
     }
 
-    /** Makes the random numbers of a read differ from those of other reads in the same millisecond. */
-    void seed(long requestSeed) {
-        seed = requestSeed;
+    /** Makes the random numbers differ from those of other reads or log entries in the same millisecond. */
+    void seed(long unique) {
+        // Spread over all bits, or consecutive seeds and consecutive revisions would cancel each other.
+        seed = new SplittableRandom(unique).nextLong();
     }
 
     private Optional<StoredValue> row(ByteString key) {
@@ -190,6 +231,17 @@ public final class KeySpace {
     /** The time of the operation, in Unix milliseconds. */
     public long clockMillis() {
         return timestampMillis;
+    }
+
+    /** Makes the time later than any that a client has seen. Call it first in an operation that may {@link #readTime}. */
+    public void tick() {
+        clock.tick();
+        timestampMillis = clock.millis();
+    }
+
+    /** {@link #clockMillis} in microseconds, for a client to see. Only on the primary. */
+    public long readTime() {
+        return clock.read();
     }
 
     /** Repeats writes that another server has done earlier. What had expired by then, that server has deleted explicitly. */
@@ -269,6 +321,7 @@ public final class KeySpace {
         get(change.getKey()).ifPresent(old -> {
             change.setKind(Change.Kind.DELETE).setVersion(version()).setStaleExpiryMillis(Expiry.dueMillis(old));
             add(names == null ? dropFields(old, change) : dropFields(names, change));
+            removals.add(Removal.ofKey(change.getKey(), old.getVersion()));
         });
     }
 
@@ -278,8 +331,13 @@ public final class KeySpace {
      * @return false, without a write, if the key is missing or has this expiry time already
      */
     public boolean expire(ByteString key, long expiresAtMillis) {
+        return expire(key, expiresAtMillis, false);
+    }
+
+    /** @param writesSameTime whether to write, and return true, even if the key has this expiry time already */
+    public boolean expire(ByteString key, long expiresAtMillis, boolean writesSameTime) {
         var old = get(key).orElse(null);
-        if (old == null || old.getExpiresAtMillis() == expiresAtMillis) {
+        if (old == null || old.getExpiresAtMillis() == expiresAtMillis && !writesSameTime) {
             return false;
         }
         var change = change(Change.Kind.EXPIRY_CHANGED, key)
@@ -319,12 +377,19 @@ public final class KeySpace {
 
     private void delete(StoredValue old, Change.Builder change) {
         add(dropFields(old, change.setStaleExpiryMillis(Expiry.dueMillis(old))));
+        removals.add(Removal.ofKey(change.getKey(), old.getVersion()));
     }
 
     /** Deletes all keys of a span that is not empty. Their entries may stay in the expiry index until they are due. */
     public void deleteRange(KeySpan span) {
+        long newestVersion = hasWritten ? version() : revision;
         var change = change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to());
         add(RangeDeletion.plan(change, slots, rows).setDropsAllFields(mayHoldCollections));
+        change.getDroppedKeysList().forEach(key -> removals.add(Removal.ofKey(key, newestVersion)));
+        change.getDroppedBucketsList().forEach(bucket -> removals.add(Removal.ofBucket(bucket, newestVersion)));
+        if (span.equals(KeySpan.ALL)) {
+            flushedVersion = newestVersion;
+        }
     }
 
     /** At most {@code limit} entries of the expiry index that are due, the earliest first; fewer if keys are long. */
@@ -475,6 +540,12 @@ public final class KeySpace {
 
     // ---- for the evaluator --------------------------------------------------------------------------------------
 
+    /** Makes this a primary's view. The clock must show the time that the view was created with. */
+    void onPrimary(LogClock logClock, RemovalHistory.OfPartition removed) {
+        clock = logClock;
+        history = removed;
+    }
+
     void countSubscribersWith(ToIntFunction<Publication> counter) {
         subscribers = counter;
     }
@@ -489,6 +560,13 @@ public final class KeySpace {
     void commit() {
         revision += hasWritten ? 1 : 0;
         hasWritten = false;
+        for (var removal : removals) {
+            history.add(removal);
+        }
+        if (flushedVersion != 0) {
+            history.raiseFloor(flushedVersion);
+        }
+        forgetRemovals();
     }
 
     void rollBack() {
@@ -497,6 +575,12 @@ public final class KeySpace {
         published.subList(publishedAtBegin, published.size()).clear();
         cachedKey = null;
         hasWritten = false;
+        forgetRemovals();
+    }
+
+    private void forgetRemovals() {
+        removals.clear();
+        flushedVersion = 0;
     }
 
     /** Whether the current operation has published a message. */
@@ -517,7 +601,8 @@ public final class KeySpace {
         return changes;
     }
 
-    long revision() {
+    /** The number of writes before the current operation. A read may also see later ones. */
+    public long revision() {
         return revision;
     }
 

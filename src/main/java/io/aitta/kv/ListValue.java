@@ -47,6 +47,11 @@ public final class ListValue {
         }
     }
 
+    /** Makes {@link #save} log a change even if nothing was written. */
+    public void touch() {
+        rows.touch();
+    }
+
     /** See {@link Elements#save}. */
     public void save(String event) {
         if (size() > 0) {

@@ -51,16 +51,23 @@ public final class Queries {
      * Serves any read.
      *
      * @param rows must not change during the call
+     * @param revision the rows include all writes up to this one, and perhaps later ones
      * @throws RowReader.Failure if they cannot be read
      * @throws WorkMemory.Exhausted if there is no memory for a large reply now
      */
     public static GetOutcome serve(
-            GetOperation get, RowReader rows, SlotRange slots, long nowMillis, TimeLimit timeLimit, WorkMemory memory) {
+            GetOperation get,
+            RowReader rows,
+            SlotRange slots,
+            long revision,
+            long nowMillis,
+            TimeLimit timeLimit,
+            WorkMemory memory) {
         try (var claim = memory.claim()) {
             var packer = get.hasRedis() && get.getMaxReplyBytes() > 0
                     ? new ReplyPacker(get.getMaxReplyBytes(), claim)
                     : null;
-            return serve(get, KeySpace.readOnly(rows, slots, nowMillis, timeLimit, claim), packer);
+            return serve(get, KeySpace.readOnly(rows, slots, revision, nowMillis, timeLimit, claim), packer);
         }
     }
 

@@ -32,6 +32,8 @@
  *   <li>The keys, the check and the function of a gRPC write: {@code KeyWrites}; of every kind of operation,
  *       {@code OperationType}.
  *   <li>Which rows a log entry writes: {@code RowLayout}.
+ *   <li>The time of an operation: {@code LogClock}.
+ *   <li>Whether a key that Redis's WATCH found missing has existed since: {@code RemovalHistory}.
  *   <li>Which blocked client gets an element: {@code Waiters}.
  * </ul>
  */

@@ -54,6 +54,8 @@ public final class FakePartitions implements PartitionAccess {
     public volatile FakeChanges logs;
 
     public volatile boolean areLogsUnreachable;
+    /** The response to all reads of keys; null to serve them. */
+    public volatile Rejection readRejection;
 
     private final Map<PartitionId, State> states = new ConcurrentHashMap<>();
 
@@ -150,6 +152,9 @@ public final class FakePartitions implements PartitionAccess {
     @Override
     public CompletionStage<GetReply> get(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
+        if (readRejection != null) {
+            return CompletableFuture.completedFuture(readRejection);
+        }
         if (gets.stream().noneMatch(GetOperation::hasRedis)) {
             reads.add(new Read(partition, gets.size(), level));
             var other = onRead.apply(

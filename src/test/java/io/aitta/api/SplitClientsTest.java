@@ -25,7 +25,6 @@ import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import io.grpc.stub.StreamObserver;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -135,9 +134,10 @@ class SplitClientsTest extends SingleNodeFixture {
                             .hasToString("[1, OK, QUEUED, [2], OK, [2, 1, 2]]");
                 }
             });
-            watching.call("MULTI");
-            watching.call("INCR", "a");
-            assertThat(watching.call("EXEC")).isEqualTo(List.of(1L));
+            // The new partition cannot know whether the missing key has existed meanwhile. The retry commits.
+            watching.write("MULTI\r\nINCR a\r\nEXEC\r\nWATCH a\r\nMULTI\r\nINCR a\r\nEXEC\r\n");
+            assertThat(Stream.generate(watching::reply).limit(7).toList())
+                    .hasToString("[OK, QUEUED, null, OK, OK, QUEUED, [1]]");
         }
     }
 

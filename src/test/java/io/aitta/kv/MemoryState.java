@@ -163,7 +163,13 @@ public final class MemoryState implements RowReader {
             }
         }
         return Queries.serve(
-                get, this, SlotRange.ALL, nowMillis, new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos), workMemory);
+                get,
+                this,
+                SlotRange.ALL,
+                applied.getRevision(),
+                nowMillis,
+                new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos),
+                workMemory);
     }
 
     Optional<String> read(String key) {

@@ -263,6 +263,7 @@ class RankTreeTest {
     private void change(Shape shape, Consumer<SortedSetValue> operation) {
         var rows = new MeteredRows(state, SlotRange.ALL, NO_LIMIT, new WorkMemory(0).claim());
         var keys = new KeySpace(rows, SlotRange.ALL, 1, state.revision, true);
+        keys.onPrimary(new LogClock(1), new RemovalHistory(0).begin(state.revision));
         keys.begin(SizeLimits.DEFAULT_REQUEST);
         var set = open(keys, KEY, shape);
         operation.accept(set);
@@ -283,7 +284,7 @@ class RankTreeTest {
     }
 
     private static KeySpace readOnly(MemoryState state) {
-        return KeySpace.readOnly(state, SlotRange.ALL, 1, NO_LIMIT, new WorkMemory(0).claim());
+        return KeySpace.readOnly(state, SlotRange.ALL, state.revision, 1, NO_LIMIT, new WorkMemory(0).claim());
     }
 
     private static SortedSetValue open(KeySpace keys, ByteString key, Shape shape) {

@@ -76,8 +76,9 @@ public record RedisCalls(
                 ScriptRegistry.isEval(name) ? name.replaceFirst("eval(sha)?", "evalsha") : name);
         return Optional.ofNullable(DataCommands.find(
                         RedisCommand.newBuilder().addArguments(known).build()))
-                .filter(command ->
-                        command.keys() != Keys.TABLE && !command.name().equals("watch"));
+                .filter(command -> command.keys() != Keys.TABLE
+                        && !command.name().equals("watch")
+                        && !command.name().equals("time"));
     }
 
     private static String name(ExecuteRequest request) {

@@ -8,6 +8,7 @@ import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.proto.record.v1.Script;
+import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.security.Principal;
 import io.aitta.security.Role;
 import java.util.ArrayList;
@@ -27,7 +28,7 @@ final class Client {
     /** The heap overhead of a queued command, including its share of the transaction. */
     private static final int QUEUED_OVERHEAD_BYTES = 512;
 
-    private static final int WATCHED_OVERHEAD_BYTES = 160;
+    private static final int WATCHED_OVERHEAD_BYTES = 192;
 
     /** A key that the client watches with WATCH. The first partition identifies its table. */
     record Watched(PartitionId table, ByteString key) {}
@@ -99,8 +100,9 @@ final class Client {
 
     private final Set<Script> queuedScripts = Collections.newSetFromMap(new IdentityHashMap<>(2));
     private boolean hasFailed;
-    private final Map<Watched, Long> watched = new LinkedHashMap<>();
+    private final Map<Watched, WatchedKey> watched = new LinkedHashMap<>();
     private long watchedBytes;
+    private boolean hasWatchFailed;
 
     Client(long id, String address, String localAddress, boolean isExternal) {
         this.id = id;
@@ -222,19 +224,29 @@ final class Client {
         return commands;
     }
 
-    /** Watches a key at the given version. A key that is already watched keeps its original version. */
-    void watch(Watched key, long version) {
-        if (watched.putIfAbsent(key, version) == null) {
+    /** Watches a key in the given state. A key that is already watched keeps its original state. */
+    void watch(Watched key, WatchedKey state) {
+        if (watched.putIfAbsent(key, state) == null) {
             watchedBytes += key.key().size() + WATCHED_OVERHEAD_BYTES;
         }
     }
 
-    Map<Watched, Long> watched() {
+    /** Makes the next EXEC fail, unless the client unwatches its keys first. */
+    void failWatch() {
+        hasWatchFailed = true;
+    }
+
+    boolean hasWatchFailed() {
+        return hasWatchFailed;
+    }
+
+    Map<Watched, WatchedKey> watched() {
         return Map.copyOf(watched);
     }
 
     void unwatch() {
         watchedBytes = 0;
+        hasWatchFailed = false;
         watched.clear();
     }
 

@@ -161,6 +161,8 @@ final class CommandDispatcher {
         } catch (RuntimeException rejected) {
             if (client.isInTransaction()) {
                 client.failTransaction();
+            } else if (command.name().equals("watch")) {
+                TransactionCommands.watchFailed(client, rejected);
             }
             if (command != UNKNOWN) {
                 services.statistics().rejected(command);

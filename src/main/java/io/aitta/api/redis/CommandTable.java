@@ -92,7 +92,7 @@ final class CommandTable {
         addAlone("info", -1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::info);
         add("latency", -2, Right.ANY_TOKEN, Keys.NONE, SlowLogCommands::latency);
         addAlone("slowlog", -2, Right.ANY_TOKEN, Keys.NONE, SlowLogCommands::slowLog);
-        add("time", 1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::time);
+        add("time", 1, Right.ANY_TOKEN, Keys.NONE, new TimeCommand()::plan);
         addAlone("wait", 3, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForReplicas);
     }
 

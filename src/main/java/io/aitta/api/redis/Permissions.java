@@ -140,12 +140,19 @@ final class Permissions {
                 bytes += request.byteCount;
             }
         }
-        long wait = keys == 0 ? 0 : protection.quotas().take(table, keys, bytes);
+        takeQuota(table, keys, bytes);
+        requests.forEach(request -> request.countedFor = table);
+    }
+
+    /** @throws RedisException if the table's quota is exhausted */
+    void takeQuota(String table, int keys, int bytes) {
+        long wait = keys == 0 || protection.quotas().isEmpty()
+                ? 0
+                : protection.quotas().take(table, keys, bytes);
         if (wait > 0) {
             throw Errors.of(ApiException.of(
                     ErrorReason.QUOTA_EXCEEDED,
                     "requests to the table '" + table + "' exceed its quota per second; try again in " + wait + " ms"));
         }
-        requests.forEach(request -> request.countedFor = table);
     }
 }

@@ -219,11 +219,6 @@ final class ServerCommands {
         return new Plan.Async(() -> info.sections().thenApply(text -> to -> to.verbatim(text)));
     }
 
-    static Plan time(Request request) {
-        long millis = request.services.node().partitions().nowMillis();
-        return Reply.of(List.of(Long.toString(millis / 1000), Long.toString(millis % 1000 * 1000)));
-    }
-
     /**
      * Returns the number of replicas, besides the primary, that are guaranteed to have the client's writes. Every
      * acknowledged write is on a majority, so there is nothing to wait for.

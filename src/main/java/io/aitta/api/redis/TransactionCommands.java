@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.SlotRule;
 import io.aitta.api.redis.Client.Watched;
+import io.aitta.common.PartitionId;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
@@ -67,18 +68,48 @@ final class TransactionCommands {
         if (request.client.isInTransaction()) {
             throw new RedisException("ERR WATCH inside MULTI is not allowed");
         }
-        var reads = new CommandPlanner(request, DataCommands.named("watch"), request.from(1)).byKey();
+        List<Step> reads;
+        try {
+            reads = new CommandPlanner(request, DataCommands.named("watch"), request.from(1)).byKey();
+        } catch (RuntimeException rejected) {
+            watchFailed(request.client, rejected);
+            throw rejected;
+        }
         return new Plan.Async(() -> request.services
                 .steps()
                 .readAll(reads, ReadLevel.STRONG, request.services.deadline())
                 .thenApply(done -> {
-                    reads.forEach(step -> {
-                        var key = step.request.getCommands(0).getArguments(1);
-                        long version = step.reply().getElements(0).getInteger();
-                        request.client.watch(new Watched(step.table.id(0), key), version);
-                    });
+                    try {
+                        reads.forEach(step -> remember(request.client, step));
+                    } catch (RuntimeException failure) {
+                        watchFailed(request.client, failure);
+                        throw failure;
+                    }
                     return Reply.OK;
                 }));
+    }
+
+    private static void remember(Client client, Step read) {
+        var key = read.request.getCommands(0).getArguments(1);
+        var reply = read.reply();
+        var state = WatchedKey.newBuilder()
+                .setKey(key)
+                .setVersion(reply.getElements(0).getInteger());
+        if (reply.getElementsCount() > 1) {
+            state.setRevision(reply.getElements(1).getInteger());
+        }
+        client.watch(new Watched(read.table.id(0), key), state.build());
+    }
+
+    /**
+     * In Redis, a valid WATCH cannot fail, so clients send the transaction without looking at its reply. If it fails here,
+     * for example during an outage, that transaction must not run unprotected.
+     */
+    static void watchFailed(Client client, RuntimeException failure) {
+        var reason = Errors.of(failure).reason();
+        if (reason == ErrorReason.TABLE_NOT_FOUND || !AS_IN_REDIS.contains(reason)) {
+            client.failWatch();
+        }
     }
 
     static Plan execute(Request request) {
@@ -87,11 +118,15 @@ final class TransactionCommands {
             throw new RedisException("ERR EXEC without MULTI");
         }
         var watched = client.watched();
-        boolean hasFailed = client.hasTransactionFailed();
+        boolean hasFailed = client.hasTransactionFailed() || client.hasWatchFailed();
         var commands = client.endTransaction();
         if (hasFailed) {
             request.services.monitors().show(request);
             throw new RedisException("EXECABORT Transaction discarded because of previous errors.");
+        }
+        if (watched.keySet().stream().anyMatch(key -> wasDropped(key.table(), request))) {
+            request.services.monitors().show(request);
+            return Reply.NIL_ARRAY;
         }
         String table = client.table;
         Principal caller = client.caller;
@@ -115,6 +150,13 @@ final class TransactionCommands {
         }
     }
 
+    /** Versions of a new table with the same name say nothing about the keys of the old one. */
+    private static boolean wasDropped(PartitionId first, Request request) {
+        var routes = request.routes();
+        return !routes.hasTable(first.table())
+                || !routes.table(first.table()).id(0).equals(first);
+    }
+
     /** Combines the queued commands into one operation, and splits its result into their replies. */
     private static final class Transaction {
         /** The reply or the steps of each queued command. */
@@ -132,19 +174,16 @@ final class TransactionCommands {
         /** The table of all keys; null until the first one is known. */
         private TableRoutes table;
 
-        Transaction(Request exec, List<Request> commands, Map<Watched, Long> watched) {
+        Transaction(Request exec, List<Request> commands, Map<Watched, WatchedKey> watched) {
             this.exec = exec;
             this.commands = commands;
             slotRule = exec.services.routing().slotRule();
             commands.forEach(command -> parts.add(part(command)));
             commandsByTable.forEach(exec.services.permissions()::takeQuota);
-            watched.forEach((key, version) -> {
+            watched.forEach((key, state) -> {
                 isIn(exec.routes().table(key.table().table()));
-                if (!table.id(0).equals(key.table())) {
-                    throw Request.crossSlot();
-                }
                 keys.add(key.key());
-                operation.addWatched(WatchedKey.newBuilder().setKey(key.key()).setVersion(version));
+                operation.addWatched(state);
             });
             // In the log entry, messages are as safe as the writes. Without any keys they need no partition.
             messages.forEach((position, message) -> {
@@ -153,9 +192,23 @@ final class TransactionCommands {
                     parts.set(position, message);
                 }
             });
+            readTimeInPartition();
             for (Plan part : parts) {
                 for (Step step : part instanceof Plan.Keyed keyed ? keyed.steps() : List.<Step>of()) {
                     operation.setTable(step.request.getTable()).addAllCommands(step.request.getCommandsList());
+                }
+            }
+        }
+
+        /** TIME uses the clock of the partition in which the transaction runs. */
+        private void readTimeInPartition() {
+            for (int i = 0; i < commands.size(); i++) {
+                var command = commands.get(i);
+                if (command.command.name().equals("time")) {
+                    table = table != null ? table : TimeCommand.tableOf(exec).orElse(null);
+                    if (table != null && TimeCommand.isEnabledIn(table, exec)) {
+                        parts.set(i, TimeCommand.in(table, exec));
+                    }
                 }
             }
         }

@@ -1,6 +1,7 @@
 package io.aitta.kv.redis;
 
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.DataCommand.Access.READ;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
@@ -19,10 +20,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 
 /** Collects the Redis commands on keys, and runs them. Thread-safe. */
 public final class DataCommands {
     private static final Map<ByteString, DataCommand> COMMANDS = new HashMap<>();
+
+    /** The commands whose replies or effects can show the time in microseconds. */
+    private static final Set<String> READING_TIME = Set.of("time", "evalsha", "evalsha_ro");
 
     static {
         var registry = new Registry(COMMANDS, Feature.BASE);
@@ -31,6 +36,7 @@ public final class DataCommands {
         DumpCommands.register(registry);
         ReplayCommand.register(registry);
         KeyCommands.register(registry);
+        registry.add("time", 1, READ, Keys.NONE, call -> keys -> Replies.time(keys.readTime()));
         Publications.register(registry);
         StringCommands.register(registry);
         BitCommands.register(registry);
@@ -113,6 +119,9 @@ public final class DataCommands {
     }
 
     private static RedisReply runCommands(RedisRequest request, KeySpace keys, ReplyPacker packer) throws Rejected {
+        if (mayReadTime(request)) {
+            keys.tick();
+        }
         int maxBytes = KeySpace.maxBytes(request.getTable());
         if (!request.getTransaction()) {
             var reply = run(request.getCommands(0), request.getTable(), keys, false, packer);
@@ -123,7 +132,7 @@ public final class DataCommands {
             return reply;
         }
         for (var watched : request.getWatchedList()) {
-            if (keys.versionOf(watched.getKey()) != watched.getVersion()) {
+            if (keys.mayHaveChanged(watched)) {
                 return Replies.NIL_ARRAY;
             }
         }
@@ -138,6 +147,15 @@ public final class DataCommands {
             }
         }
         return replies.build();
+    }
+
+    private static boolean mayReadTime(RedisRequest request) {
+        for (var command : request.getCommandsList()) {
+            if (READING_TIME.contains(find(command).name())) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /**

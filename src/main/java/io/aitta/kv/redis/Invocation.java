@@ -1,6 +1,7 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.Elements;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
@@ -63,6 +64,11 @@ final class Invocation extends Arguments {
 
     TableSettings table() {
         return table;
+    }
+
+    /** Whether a command that Redis counts as a write must abort transactions that watch the key, even if nothing changes. */
+    boolean isWatchStrict() {
+        return Feature.STRICT_WATCH.isEnabledAt(table.getClusterVersion());
     }
 
     /** The time to live of a new key, unless the command specifies one; 0 if it never expires. */

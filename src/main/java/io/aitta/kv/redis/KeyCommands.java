@@ -72,11 +72,14 @@ final class KeyCommands {
                 .orElse("none"));
     }
 
-    /** The part of WATCH that reads keys. The connection remembers their versions until EXEC. */
+    /** The part of WATCH that reads keys: their versions, and then the revision. The connection keeps them until EXEC. */
     static Action versions(Invocation call) {
         return keys -> {
             var versions = Replies.array();
             call.from(1).forEach(key -> versions.addElements(Replies.integer(keys.versionOf(key))));
+            if (call.isWatchStrict()) {
+                versions.addElements(Replies.integer(keys.revision()));
+            }
             return versions.build();
         };
     }
@@ -103,7 +106,7 @@ final class KeyCommands {
             if (current.isEmpty() || !allows(options, current.get().getExpiresAtMillis(), newMillis)) {
                 return Replies.flag(false);
             }
-            keys.expire(call.bytes(1), newMillis);
+            keys.expire(call.bytes(1), newMillis, call.isWatchStrict());
             return Replies.flag(true);
         };
     }

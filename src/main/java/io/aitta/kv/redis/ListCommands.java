@@ -229,6 +229,9 @@ final class ListCommands {
             long kept = ranks.count(list.size());
             list.drop(LEFT, kept == 0 ? list.size() : ranks.first(list.size()));
             list.drop(RIGHT, list.size() - kept);
+            if (kept > 0 && call.isWatchStrict()) {
+                list.touch();
+            }
             list.save("ltrim");
             return Replies.OK;
         };

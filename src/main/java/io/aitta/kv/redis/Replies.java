@@ -76,6 +76,11 @@ public final class Replies {
         return bulk(ByteString.copyFromUtf8(text));
     }
 
+    /** The reply to TIME, for a Unix time in microseconds. */
+    public static RedisReply time(long micros) {
+        return array(bulk(Long.toString(micros / 1_000_000)), bulk(Long.toString(micros % 1_000_000)));
+    }
+
     public static RedisReply number(double number) {
         return of(Kind.DOUBLE)
                 .setText(ByteString.copyFromUtf8(Scores.format(number)))

@@ -131,7 +131,7 @@ final class ScriptCall {
         }
         var definition = DataCommands.find(command);
         if (definition == null) {
-            return executePortCommand(name, arguments, keys);
+            return executePortCommand(name, arguments);
         }
         requireArity(arguments, definition.arity());
         if (isReadOnly && !definition.isRead()) {
@@ -165,17 +165,13 @@ final class ScriptCall {
     }
 
     /** The commands that the Redis port serves outside of scripts. */
-    private RedisReply executePortCommand(String name, Arguments arguments, KeySpace keys) {
+    private static RedisReply executePortCommand(String name, Arguments arguments) {
         return switch (name) {
             case "echo" -> Replies.bulk(requireArity(arguments, 2).bytes(1));
             case "ping" ->
                 arguments.size() == 1
                         ? Replies.status("PONG")
                         : Replies.bulk(requireArity(arguments, 2).bytes(1));
-            case "time" ->
-                Replies.array(
-                        Replies.bulk(Long.toString(keys.nowMillis() / 1000)),
-                        Replies.bulk(Long.toString(keys.nowMillis() % 1000 * 1000)));
             case "wait" -> Replies.integer(0);
             default -> throw new RedisException("ERR Unknown Redis command called from script");
         };

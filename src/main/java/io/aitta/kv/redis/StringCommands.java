@@ -280,7 +280,7 @@ final class StringCommands {
         requireNone(call.size() != (persists ? 3 : 4));
         return keys -> {
             var value = Strings.get(keys, call.bytes(1));
-            keys.expire(call.bytes(1), expiresAtMillis);
+            keys.expire(call.bytes(1), expiresAtMillis, !persists && call.isWatchStrict());
             return Replies.bulkOrNil(value);
         };
     }

@@ -5,6 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
+import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.SlotRanges;
 import io.aitta.kv.WorkMemory;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -76,6 +77,7 @@ public final class LocalReplica {
     final StallDetector stalls;
     final DiskSpaceTracker disks;
     final WorkMemory writeMemory;
+    final RemovalHistory removals;
     volatile ActorRef<ReplicaLog.Command> log;
     /** Null while the binlog is being replayed, or after it failed. */
     private volatile Status status;
@@ -134,6 +136,7 @@ public final class LocalReplica {
         this.stalls = node.stalls();
         this.disks = node.disks();
         this.writeMemory = node.writeMemory;
+        this.removals = node.removals;
         this.readsServed = node.readsServed;
     }
 
@@ -218,6 +221,11 @@ public final class LocalReplica {
     /** The time that decides whether a key has expired. */
     public long nowMillis() {
         return clock.millis();
+    }
+
+    /** {@link #nowMillis} in microseconds. */
+    long nowMicros() {
+        return clock.micros();
     }
 
     /**

@@ -5,6 +5,7 @@ import com.google.common.collect.Queues;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
+import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.WorkMemory;
 import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.partition.transport.NodeClock;
@@ -42,6 +43,9 @@ public final class LocalReplicas {
 
     /** For the large entries of all primaries. Each byte has several copies. */
     final WorkMemory writeMemory = new WorkMemory(Runtime.getRuntime().maxMemory() / 16);
+
+    /** The keys that the primaries have removed lately, for Redis's WATCH. */
+    final RemovalHistory removals = new RemovalHistory(Runtime.getRuntime().maxMemory() / 64);
 
     private final WritePacer pacer = new WritePacer();
     private final Corruption corruption = new Corruption();

@@ -200,6 +200,11 @@ public interface PartitionAccess {
     /** The time by which keys expire, in milliseconds since 1970; not always that of this node's own clock. */
     long nowMillis();
 
+    /** {@link #nowMillis} in microseconds. */
+    default long nowMicros() {
+        return nowMillis() * 1_000;
+    }
+
     /**
      * Applies writes to one table, each by itself and at most once. The writes to a slot take effect in the order of the
      * calls, across failovers, primary transfers and splits. They are sent again until their deadline if necessary.

@@ -113,7 +113,7 @@ class Proposer {
             return new Proposal(null, List.of(), List.of(), 0);
         }
         var requests = Lists.transform(batches, write -> new Evaluator.Request(write.stamp(), write.operations()));
-        var result = evaluator.evaluate(requests, local.nowMillis(), batchBytes, mostOperations);
+        var result = evaluator.evaluateAtMicros(requests, local.nowMicros(), batchBytes, mostOperations);
         result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
 
         var evaluated = new ArrayList<Evaluated>();
@@ -216,6 +216,7 @@ class Proposer {
             evaluator = new Evaluator(store.rows(), store.applyState(), timeLimit)
                     .onNode(status.primary().orElseThrow().value())
                     .sharing(local.writeMemory)
+                    .recordingRemovalsIn(local.removals)
                     .countingSubscribers(local::subscribersOf)
                     .inRecoveryEpoch(status.term().recoveryEpoch());
         }

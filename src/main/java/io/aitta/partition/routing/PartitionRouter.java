@@ -133,6 +133,11 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     @Override
+    public long nowMicros() {
+        return replicas.clock().micros();
+    }
+
+    @Override
     public void write(
             List<Write> writes,
             Acknowledgement acknowledgement,

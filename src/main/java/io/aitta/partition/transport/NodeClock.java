@@ -2,6 +2,7 @@ package io.aitta.partition.transport;
 
 import io.aitta.common.NodeId;
 import io.aitta.kv.Evaluator;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -44,6 +45,7 @@ public final class NodeClock {
     private static final long SETBACK_MILLIS = 3_000;
 
     private final LongSupplier wallMillis;
+    private final LongSupplier wallMicros;
     private final LongSupplier nanos;
     /** The difference between the wall clock and the monotonic clock at the last check. */
     private volatile long offsetMillis;
@@ -63,7 +65,7 @@ public final class NodeClock {
     private volatile long most = Long.MAX_VALUE;
 
     public NodeClock() {
-        this(System::currentTimeMillis, System::nanoTime);
+        this(System::currentTimeMillis, NodeClock::systemMicros, System::nanoTime);
     }
 
     /**
@@ -71,9 +73,19 @@ public final class NodeClock {
      * @param nanos the monotonic time, like {@link System#nanoTime()}
      */
     public NodeClock(LongSupplier wallMillis, LongSupplier nanos) {
+        this(wallMillis, () -> TimeUnit.MILLISECONDS.toMicros(wallMillis.getAsLong()), nanos);
+    }
+
+    private NodeClock(LongSupplier wallMillis, LongSupplier wallMicros, LongSupplier nanos) {
         this.wallMillis = wallMillis;
+        this.wallMicros = wallMicros;
         this.nanos = nanos;
         this.offsetMillis = measure();
+    }
+
+    private static long systemMicros() {
+        var now = Instant.now();
+        return TimeUnit.SECONDS.toMicros(now.getEpochSecond()) + TimeUnit.NANOSECONDS.toMicros(now.getNano());
     }
 
     /** @return the wall clock minus the monotonic clock. A pause between the two readings can only make it too high */
@@ -98,6 +110,12 @@ public final class NodeClock {
     public long millis() {
         long offset = look();
         return monotonicMillis() + Math.max(least, Math.min(most, offset));
+    }
+
+    /** {@link #millis()} in microseconds. While the wall clock is considered wrong, it has only millisecond resolution. */
+    public long micros() {
+        long first = TimeUnit.MILLISECONDS.toMicros(millis());
+        return Math.max(first, Math.min(first + 999, wallMicros.getAsLong()));
     }
 
     /** The time of this node's own clock, for other nodes to compare with theirs. */

@@ -245,6 +245,8 @@ final class RocksReplica implements ReplicaStore {
      * rows whose files are removed, but {@link #reading} then repeats the read.
      */
     private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis, Runnable onSnapshot) {
+        // Before the snapshot, so that the snapshot has all writes up to this revision.
+        long revision = applyState().getRevision();
         return cached.atSnapshot(reader -> {
             onSnapshot.run();
             var outcomes = new ArrayList<GetOutcome>();
@@ -253,6 +255,7 @@ final class RocksReplica implements ReplicaStore {
                         gets.get(outcomes.size()),
                         reader,
                         SlotRanges.of(applyState()),
+                        revision,
                         nowMillis,
                         store.timeLimit(),
                         store.workMemory());

@@ -1,0 +1,68 @@
+package io.aitta.api.redis;
+
+import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.common.Feature;
+import io.aitta.kv.LogClock;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.Replies;
+import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.security.Role;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * TIME outside of scripts. Applications use it as the one clock that all their processes share, and compare it with expiry
+ * times and stream ids. The nodes' clocks may differ by seconds, so TIME is an operation in the log of the selected
+ * table's first partition, like a script that calls it. Thread-safe.
+ */
+final class TimeCommand {
+    /** For the connections that cannot use a table's clock. Guarded by {@code this}. */
+    private final LogClock nodeClock = new LogClock(0);
+
+    Plan plan(Request request) {
+        // A transaction replaces this plan if it runs in a partition.
+        var ofTable =
+                request.isQueued ? Optional.<Plan>empty() : tableOf(request).<Plan>map(table -> in(table, request));
+        return ofTable.orElseGet(() -> Reply.value(Replies.time(nodeMicros(request))));
+    }
+
+    private synchronized long nodeMicros(Request request) {
+        nodeClock.advanceToMicros(request.services.node().partitions().nowMicros());
+        nodeClock.tick();
+        return nodeClock.read();
+    }
+
+    /**
+     * The table whose clock a request without keys uses, after charging its quota. Empty if the client has chosen to read
+     * from replicas, may not read its table, or has none.
+     */
+    static Optional<TableRoutes> tableOf(Request request) {
+        var client = request.client;
+        if (client.readLevel != ReadLevel.STRONG
+                || !request.routes().hasTable(client.table)
+                || !client.caller.has(Role.READ_ONLY, client.table)) {
+            return Optional.empty();
+        }
+        var table = request.routes().table(client.table);
+        if (!isEnabledIn(table, request)) {
+            return Optional.empty();
+        }
+        request.services.permissions().takeQuota(client.table, 1, request.byteCount);
+        return Optional.of(table);
+    }
+
+    static boolean isEnabledIn(TableRoutes table, Request request) {
+        return Feature.TIME_OF_PARTITION.isEnabledAt(
+                table.redisSettings(request.services.limits()).getClusterVersion());
+    }
+
+    /** It is sent as a write, because only a committed entry keeps the next primary from repeating the time. */
+    static Plan.Keyed in(TableRoutes table, Request request) {
+        var time = RedisRequest.newBuilder()
+                .addCommands(DataCommands.named("time").with(List.of()))
+                .setTable(table.redisSettings(request.services.limits()))
+                .build();
+        return new Plan.Keyed(List.of(new Step(table, 0, time, null)), replies -> Reply.value(replies.get(0)));
+    }
+}

@@ -1,0 +1,68 @@
+package io.aitta.kv;
+
+/**
+ * The time of a partition's operations, in Unix microseconds. Expiry, the ids of stream entries and Redis's TIME all use
+ * it, and each log entry records its milliseconds.
+ *
+ * <p>It follows the primary's wall clock, but does not go back when that clock, or the next primary's, is slightly behind.
+ * So an expired key does not reappear. Only a time more than {@link Evaluator#MAX_AHEAD_MILLIS} ahead of the wall clock
+ * is abandoned, because it came from a wrong clock.
+ *
+ * <p>No two operations {@link #read} the same time, although the wall clock is consulted only once for each entry. An
+ * operation takes longer than a microsecond, so this does not make the time run ahead. Not thread-safe.
+ */
+public final class LogClock {
+    private static final long MICROS_PER_MILLI = 1_000;
+
+    private long millis;
+
+    /** The microseconds since the beginning of {@link #millis}: 0 to 999. */
+    private long fraction;
+
+    /** No operation has read the time with this {@link #fraction}, or a later one. 0 to 1,000. */
+    private long firstUnreadFraction = MICROS_PER_MILLI;
+
+    /** @param loggedMillis the time in the newest log entry. An earlier primary may have used any of its microseconds */
+    public LogClock(long loggedMillis) {
+        millis = loggedMillis;
+    }
+
+    void advanceToMillis(long wallMillis) {
+        if (wallMillis > millis || millis - wallMillis > Evaluator.MAX_AHEAD_MILLIS) {
+            begin(wallMillis);
+        }
+    }
+
+    public void advanceToMicros(long wallMicros) {
+        advanceToMillis(millisOf(wallMicros));
+        fraction = Math.max(fraction, wallMicros - millis * MICROS_PER_MILLI);
+    }
+
+    private void begin(long newMillis) {
+        millis = newMillis;
+        fraction = 0;
+        firstUnreadFraction = 0;
+    }
+
+    /** Moves past the times that were read. Call it before an operation that may {@link #read}, never during one. */
+    public void tick() {
+        fraction = Math.max(fraction, firstUnreadFraction);
+        if (fraction == MICROS_PER_MILLI) {
+            begin(millis + 1);
+        }
+    }
+
+    /** The time for a client to see. It stays the same during an operation, as in Redis since 7.2. */
+    public long read() {
+        firstUnreadFraction = fraction + 1;
+        return millis * MICROS_PER_MILLI + fraction;
+    }
+
+    long millis() {
+        return millis;
+    }
+
+    static long millisOf(long micros) {
+        return Math.floorDiv(micros, MICROS_PER_MILLI);
+    }
+}

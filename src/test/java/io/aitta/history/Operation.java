@@ -12,7 +12,7 @@ import java.util.TreeSet;
  * A client's operation on one key, or on several keys that share a hash tag, and its effect on a store that runs one
  * operation at a time.
  */
-public sealed interface Operation {
+public interface Operation {
     /** The keys that are read or written: one, or several of one {@link #group}. */
     Set<String> keys();
 

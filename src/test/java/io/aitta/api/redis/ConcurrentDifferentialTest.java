@@ -1,0 +1,77 @@
+package io.aitta.api.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.api.FakeTopology;
+import io.aitta.history.Linearizability.Result;
+import io.aitta.history.RedisWorkload;
+import io.aitta.security.PortSecurity;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The histories of a node and of a real Redis must satisfy the same sequential model. See {@link RedisWorkload}. */
+class ConcurrentDifferentialTest extends RedisNodeFixture {
+    private static final int CALLS = Integer.getInteger("aitta.redis.calls", 2_000);
+
+    @Test
+    void aSingleRedisCouldHaveProducedTheHistoryOfANode() {
+        try (var workload = new RedisWorkload(number -> connect())) {
+            runAndCheck(workload, CALLS / 1_000);
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void theModelAcceptsARealRedisWithoutNeedlessAborts(@TempDir Path directory) throws IOException {
+        try (var redis = new RealRedis(directory);
+                var workload = new RedisWorkload(number -> new RespClient(redis.address()))) {
+            runAndCheck(workload, 0);
+        }
+    }
+
+    private static void runAndCheck(RedisWorkload workload, int maxNeedlessAborts) {
+        workload.runWhile(1, () -> workload.size() < CALLS);
+
+        assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
+        assertThat(workload.needlessAborts(maxNeedlessAborts)).isLessThanOrEqualTo(maxNeedlessAborts);
+        assertThat(workload.transactions(true)).as("commits").isGreaterThan(CALLS / 100);
+        assertThat(workload.transactions(false)).as("aborts").isPositive();
+    }
+
+    /** Until cluster version 2, WATCH compares only versions, as in release 0.1.0. */
+    @Test
+    void theCheckerFindsAJobThatIsTakenTwice() throws Exception {
+        var topology = FakeTopology.of(1, "default", 1).toBuilder().setClusterVersion(1);
+        try (var open = new OpenRedisServer(topology.build(), PortSecurity.NONE, 10);
+                var workload = new RedisWorkload(number -> open.client())) {
+            workload.call(0, List.of("WATCH", "{t}jobs"));
+            workload.call(1, List.of("ZADD", "{t}jobs", "7", "7"));
+            workload.call(0, List.of("ZRANGE", "{t}jobs", "0", "-1"));
+            workload.call(1, List.of("ZREM", "{t}jobs", "7"));
+            assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
+
+            workload.execute(0, List.of(List.of("ZREM", "{t}jobs", "7")));
+
+            assertThat(workload.check())
+                    .isInstanceOfSatisfying(
+                            Result.NotLinearizable.class,
+                            found -> assertThat(found.impossible()).asString().contains("EXEC"));
+        }
+    }
+
+    @Test
+    void theCheckerCountsAnAbortThatNoRecordedWriteExplains() {
+        try (var workload = new RedisWorkload(number -> connect())) {
+            workload.call(0, List.of("WATCH", "{t}string1"));
+            expect(send(client, "SET {t}string1 1", "DEL {t}string1"), "OK", "1");
+            workload.execute(0, List.of(List.of("GET", "{t}string1")));
+
+            assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
+            assertThat(workload.needlessAborts(5)).isEqualTo(1);
+        }
+    }
+}

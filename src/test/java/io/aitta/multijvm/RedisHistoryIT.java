@@ -1,0 +1,72 @@
+package io.aitta.multijvm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.Await;
+import io.aitta.api.redis.RespClient;
+import io.aitta.history.Linearizability.Result;
+import io.aitta.history.RedisWorkload;
+import io.aitta.proto.v1.CreateTableRequest;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** {@link RedisWorkload} through three nodes, while the primary moves from node to node. */
+@Timeout(180)
+class RedisHistoryIT {
+    private static final int CALLS_PER_PRIMARY = 400;
+
+    @RegisterExtension
+    final Stage stage = new Stage();
+
+    @Test
+    void aSingleRedisCouldHaveProducedTheHistory() {
+        var cluster = stage.shared(Cluster.Plan.of(3));
+        String table = "history";
+        cluster.client(Duration.ofSeconds(30))
+                .admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName(table)
+                        .setSinglePartition(true)
+                        .build());
+        var admin = new AdminCommands(cluster);
+        var continues = new AtomicBoolean(true);
+        long seed = stage.random().nextLong();
+
+        try (var workload = new RedisWorkload(number -> connect(cluster.node(1 + number % 3), table))) {
+            var running = CompletableFuture.runAsync(() -> workload.runWhile(seed, continues::get));
+            try {
+                for (var node : cluster.nodes()) {
+                    admin.transferPrimary(table, 0, node.id());
+                    int target = workload.size() + CALLS_PER_PRIMARY;
+                    Await.until("the clients make progress", () -> running.isDone() || workload.size() >= target);
+                }
+            } finally {
+                continues.set(false);
+                running.join();
+            }
+
+            assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
+            // Each new primary may abort the transaction that each connection has begun. The balancer may move it too.
+            int limit = 2 * cluster.nodes().size() * RedisWorkload.CONNECTIONS;
+            int needless = workload.needlessAborts(limit);
+            stage.say(
+                    "%d calls, %d commits, %d aborts, %d of them needless",
+                    workload.size(), workload.transactions(true), workload.transactions(false), needless);
+            assertThat(needless).isLessThanOrEqualTo(limit);
+            assertThat(workload.transactions(true)).isPositive();
+        }
+    }
+
+    private static RespClient connect(NodeProcess node, String table) {
+        var client =
+                new RespClient(new InetSocketAddress(node.address, node.ports().redis()));
+        Await.until(
+                node.id + " knows the table", () -> client.call("SELECT", table).equals("OK"));
+        return client;
+    }
+}

@@ -14,7 +14,13 @@ public enum Feature {
     /** Redis's WATCH notices a key that was created and removed again, and writes that leave a key as it was. */
     STRICT_WATCH(2),
     /** Redis's TIME outside of scripts is an operation of a partition. */
-    TIME_OF_PARTITION(2);
+    TIME_OF_PARTITION(2),
+
+    /** The commands, options and types that Redis 8.8 and Valkey 9.1 have beyond those of Redis 7.4. */
+    REDIS_8(2),
+
+    /** A table that follows a Redis server has its position in the apply state, and no longer in a key. */
+    FOLLOWING_STATE(2);
 
     private final int version;
 

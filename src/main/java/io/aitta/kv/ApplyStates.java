@@ -3,20 +3,30 @@ package io.aitta.kv;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Following;
+import java.util.Optional;
 
 /** How a data entry changes a replica's apply state, apart from its index and term. */
 public final class ApplyStates {
     private ApplyStates() {}
 
+    static Optional<Following> followingOf(ApplyStateRecordOrBuilder state) {
+        return state.hasFollowing() ? Optional.of(state.getFollowing()) : Optional.empty();
+    }
+
     /** @throws IllegalArgumentException if the entry splits off anything but the highest of the owned buckets */
     public static ApplyStateRecord.Builder advance(ApplyStateRecord.Builder state, Effects effects) {
+        var following = followingOf(state);
         for (Change change : effects.getChangesList()) {
+            following = Follower.after(following, change);
             if (change.getFieldCount() > 0 || RowLayout.deletesAllKeys(change)) {
                 state.setMayHoldCollections(change.getFieldCount() > 0);
             }
         }
+        following.ifPresentOrElse(state::setFollowing, state::clearFollowing);
         if (effects.hasSplit()) {
             var owned = SlotRanges.of(state);
             var departing = SlotRanges.decode(effects.getSplit().getSlots());

@@ -13,6 +13,7 @@ import io.aitta.proto.record.v1.BatchOutcome;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Deliveries;
 import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Publication;
@@ -32,6 +33,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.IntSupplier;
 import java.util.function.ToIntFunction;
 
 /**
@@ -155,6 +157,8 @@ public final class Evaluator {
     private long position;
 
     private boolean mayHoldCollections;
+    private Optional<Following> following;
+    private IntSupplier clusterVersion = () -> 0;
 
     private Optional<String> growthRejection = Optional.empty();
 
@@ -190,6 +194,7 @@ public final class Evaluator {
         revision = applied.getRevision();
         position = applied.getAppliedIndex();
         mayHoldCollections = applied.getMayHoldCollections();
+        following = ApplyStates.followingOf(applied);
     }
 
     /** As below, for one request without a stamp. */
@@ -334,6 +339,12 @@ public final class Evaluator {
         return this;
     }
 
+    /** @param version as this node knows it. It decides only about the removal of expired keys, which no request asks for */
+    public Evaluator atClusterVersion(IntSupplier version) {
+        clusterVersion = version;
+        return this;
+    }
+
     /** @param counter gives the result of PUBLISH; without one it is 0 */
     public Evaluator countingSubscribers(ToIntFunction<Publication> counter) {
         subscribers = counter;
@@ -402,6 +413,7 @@ public final class Evaluator {
             this.maxOperations = maxOperations;
             rows.rejectGrowth(growthRejection);
             keys.countSubscribersWith(subscribers);
+            keys.startFollowingAt(following, clusterVersion.getAsInt());
             position++;
             if (removals == null) {
                 removals = history.begin(revision);
@@ -773,6 +785,7 @@ public final class Evaluator {
                 owedRemovals += times * REMOVALS_PER_WRITE;
             }
             mayHoldCollections = keys.mayHoldCollections();
+            following = keys.following();
             var updates = sessions.takeUpdates();
             pending.addLast(new Pending(rows.batch(), rows.rowBytes() + outcomeBytes, claim, updates));
             effects.setTimestampMillis(timestampMillis)

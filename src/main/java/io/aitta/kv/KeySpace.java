@@ -2,12 +2,14 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
+import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.RemovalHistory.Removal;
 import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Published;
 import io.aitta.proto.record.v1.StoredValue;
@@ -33,12 +35,6 @@ import java.util.random.RandomGenerator;
 public final class KeySpace {
     /** The event name of a change that causes no Redis keyspace notification. */
     public static final String SILENT = "-";
-
-    /**
-     * Exists while a table follows a Redis server. Expired keys then read as missing but are not removed, as on a replica of
-     * Redis, because a change that is still on its way may give them more time.
-     */
-    public static final ByteString FOLLOWING = ByteString.copyFromUtf8("aitta:following");
 
     /** The maximum size of the names that the deletion of a collection lists. See {@link Elements#FEW_ROWS}. */
     private static final int LISTED_NAME_BYTES = 8 << 10;
@@ -68,6 +64,11 @@ public final class KeySpace {
     private boolean mayHoldCollections;
     private boolean isReadOnly;
     private boolean ignoresExpiry;
+
+    /** The state of {@link Follower} before the first of the {@link #changes}. */
+    private Optional<Following> followingAtStart = Optional.empty();
+
+    private boolean obeysLegacyKey;
 
     /** Whether the current operation has written. */
     private boolean hasWritten;
@@ -254,6 +255,11 @@ public final class KeySpace {
         }
     }
 
+    /** Whether the current command repeats a write of another server: see {@link #ignoringExpiry}. */
+    public boolean isReplaying() {
+        return ignoresExpiry;
+    }
+
     /** The expiry time of a value written now. A time to live of 0 yields 0, which means no expiry. */
     public long expiresAt(long timeToLiveMillis) {
         if (timeToLiveMillis == 0) {
@@ -394,7 +400,9 @@ public final class KeySpace {
 
     /** At most {@code limit} entries of the expiry index that are due, the earliest first; fewer if keys are long. */
     List<ExpiryEntry> dueEntries(int limit) {
-        if (slots.equals(SlotRange.ALL) && get(FOLLOWING).isPresent()) {
+        if (slots.equals(SlotRange.ALL)
+                && (following().isPresent()
+                        || obeysLegacyKey && get(Follower.LEGACY_KEY).isPresent())) {
             return List.of();
         }
         return new DueEntries(rows, slots, timestampMillis).take(limit);
@@ -517,6 +525,27 @@ public final class KeySpace {
         return hasWritten;
     }
 
+    // ---- following a Redis server: see Follower -------------------------------------------------------------------
+
+    /** Empty unless the table follows a Redis server. Only writes know it. */
+    public Optional<Following> following() {
+        var following = followingAtStart;
+        for (var change : changes) {
+            following = Follower.after(following, change);
+        }
+        return following;
+    }
+
+    /** @param next with an empty run to stop following */
+    public void setFollowing(Following next) {
+        add(Change.newBuilder().setFollowing(next));
+    }
+
+    /** Whether {@link Follower#LEGACY_KEY} still suspends the removal of expired keys. */
+    public boolean obeysLegacyKey() {
+        return obeysLegacyKey;
+    }
+
     // ---- for scripts, whose commands and duration are not known in advance ---------------------------------------
 
     /** Returns how long the script may run, in nanoseconds. Call {@link #countScriptTime} afterwards. */
@@ -544,6 +573,11 @@ public final class KeySpace {
     void onPrimary(LogClock logClock, RemovalHistory.OfPartition removed) {
         clock = logClock;
         history = removed;
+    }
+
+    void startFollowingAt(Optional<Following> following, int clusterVersion) {
+        followingAtStart = following;
+        obeysLegacyKey = !Feature.FOLLOWING_STATE.isEnabledAt(clusterVersion);
     }
 
     void countSubscribersWith(ToIntFunction<Publication> counter) {

@@ -407,6 +407,7 @@ final class Node implements AutoCloseable {
         Checkpointer.start(
                 system, store, replicas, sections.replica().checkpointInterval(), Checkpointer.MAX_REPLAY_BYTES);
         replicas.pacer().start(system, store);
+        opened(view.subscribe(topology -> replicas.setClusterVersion(topology.knownClusterVersion())));
         spawn(ExpirySweeper.create(replicas, routing.router(), sections.sweeper()), "expiry-sweeper");
         var host = spawn(ReplicaHost.create(context, routing.entities()), "replica-host");
         opened(view.subscribeOnDisk(topology -> host.tell(ReplicaHost.Review.INSTANCE)));

@@ -66,6 +66,8 @@ final class RpcPermission {
             caller.requireDescribe(tableOf(request));
         } else if (table == null) {
             caller.requireEverywhere(needed());
+        } else if (request instanceof ExecuteRequest command && RedisCalls.administers(command)) {
+            caller.require(Role.ADMIN, tableOf(request));
         } else if (request instanceof ExecuteRequest command && RedisCalls.mayWrite(command)) {
             caller.require(Role.READ_WRITE, tableOf(request));
         } else {

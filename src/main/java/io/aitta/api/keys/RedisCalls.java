@@ -57,6 +57,13 @@ public record RedisCalls(
                 .orElse(true);
     }
 
+    /** Whether a request needs the role admin for its table. */
+    public static boolean administers(ExecuteRequest request) {
+        return find(request)
+                .filter(command -> command.access() == DataCommand.Access.ADMIN)
+                .isPresent();
+    }
+
     public static boolean isScript(ExecuteRequest request) {
         return ScriptRegistry.isEval(name(request));
     }

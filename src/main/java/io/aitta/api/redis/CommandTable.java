@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import io.aitta.api.redis.Command.Handler;
 import io.aitta.api.redis.Command.Right;
+import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Keys;
 import java.util.Collection;
@@ -23,6 +24,11 @@ final class CommandTable {
             if (data.mayBlock()) {
                 addAlone(
                         data.name(), data.arity(), right, data.keys(), request -> BlockingCommands.plan(request, data));
+            } else if (data.access() == DataCommand.Access.ADMIN) {
+                add(data.name(), data.arity(), right, data.keys(), request -> {
+                    request.services.permissions().requireAdmin(request, request.client.table);
+                    return CommandPlanner.plan(request, data);
+                });
             } else {
                 add(data.name(), data.arity(), right, data.keys(), request -> CommandPlanner.plan(request, data));
             }

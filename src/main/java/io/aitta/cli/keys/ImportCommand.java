@@ -55,7 +55,7 @@ import picocli.CommandLine.Option;
                     + "password can also be in REDISCLI_AUTH. Writes to Redis during the import may be missed.",
             "--follow misses none. It attaches as a replica, loads a snapshot into empty tables, applies every "
                     + "later change, and shows the lag until Ctrl-C. To switch over, stop it and the writers, run "
-                    + "the command with --finish, and start the writers on Aitta. See docs/MOVING-DATA.md."
+                    + "the command with --finish, and start the writers on Aitta. Both need the role admin for the tables. See docs/MOVING-DATA.md."
         },
         footerHeading = "JSON: {\"rows\",\"written\",\"kept\",\"failed\",\"complete\"}",
         footer = {

@@ -23,7 +23,9 @@ public final class DataCommand {
         READ_VALUE,
         /** Writes, but cannot make the data larger, so it is allowed when a disk is nearly full. */
         SHRINK,
-        GROW
+        GROW,
+        /** Changes the state of the table instead of keys, so it needs the role admin. It must reject nested calls. */
+        ADMIN
     }
 
     /**

@@ -35,6 +35,7 @@ public final class DataCommands {
         StreamCommands.register(registry);
         DumpCommands.register(registry);
         ReplayCommand.register(registry);
+        FollowCommand.register(registry);
         KeyCommands.register(registry);
         registry.add("time", 1, READ, Keys.NONE, call -> keys -> Replies.time(keys.readTime()));
         Publications.register(registry);

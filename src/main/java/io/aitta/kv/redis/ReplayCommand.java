@@ -1,11 +1,13 @@
 package io.aitta.kv.redis;
 
-import static io.aitta.kv.KeySpace.FOLLOWING;
+import static io.aitta.kv.Follower.LEGACY_KEY;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Strings;
 import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
@@ -20,24 +22,9 @@ import java.util.Optional;
  * takes effect once, however often and by whichever process it is sent. If one fails, none has an effect.
  *
  * <p>The reply is 0, and nothing is done, if the table is not in this run or has not reached the position {@code after}.
+ * {@link FollowCommand} starts a run.
  */
 public final class ReplayCommand {
-    /** The value of the key {@link KeySpace#FOLLOWING}. */
-    public record Marker(String run, long position) {
-        public static Optional<Marker> parse(ByteString value) {
-            String[] parts = value.toStringUtf8().split(" ");
-            return parts.length != 2
-                    ? Optional.empty()
-                    : Numbers.read(ByteString.copyFromUtf8(parts[1])).stream()
-                            .mapToObj(position -> new Marker(parts[0], position))
-                            .findAny();
-        }
-
-        public ByteString encode() {
-            return ByteString.copyFromUtf8(run + " " + position);
-        }
-    }
-
     /** @param arguments empty to advance only the position */
     private record Change(long position, List<ByteString> arguments) {}
 
@@ -48,20 +35,34 @@ public final class ReplayCommand {
     }
 
     private static Action prepare(Invocation call) {
-        if (call.isNested() || call.table().getSharded()) {
-            throw new RedisException("ERR REPLAY needs a single-partition table, and no transaction or script");
-        }
+        FollowCommand.requireAlone(call);
         long after = call.integer(2);
         var changes = changes(call);
         // In Redis, a key without a time to live never expires.
         var table = call.table().toBuilder().clearDefaultTimeToLiveMillis().build();
         return keys -> {
-            var marker = Strings.getIfString(keys, FOLLOWING)
-                    .flatMap(Marker::parse)
-                    .filter(stored -> stored.run.equals(call.text(1)) && stored.position >= after);
-            marker.ifPresent(stored -> replay(stored, changes, table, keys));
-            return Replies.flag(marker.isPresent());
+            boolean isLegacy = keys.obeysLegacyKey() && !Feature.FOLLOWING_STATE.isEnabledAt(table.getClusterVersion());
+            var following = (isLegacy ? legacyPosition(keys) : keys.following())
+                    .filter(stored -> stored.getRun().equals(call.text(1)) && stored.getPosition() >= after);
+            following.ifPresent(stored -> replay(stored, changes, table, keys, isLegacy));
+            return Replies.flag(following.isPresent());
         };
+    }
+
+    /** For the importer of release 0.1.0, which can continue until the upgrade is finalized. */
+    private static Optional<Following> legacyPosition(KeySpace keys) {
+        String[] parts = Strings.getIfString(keys, LEGACY_KEY)
+                .orElse(ByteString.EMPTY)
+                .toStringUtf8()
+                .split(" ");
+        return parts.length != 2
+                ? Optional.empty()
+                : Numbers.read(ByteString.copyFromUtf8(parts[1])).stream()
+                        .mapToObj(position -> Following.newBuilder()
+                                .setRun(parts[0])
+                                .setPosition(position)
+                                .build())
+                        .findAny();
     }
 
     private static List<Change> changes(Invocation call) {
@@ -81,18 +82,24 @@ public final class ReplayCommand {
         return changes;
     }
 
-    private static void replay(Marker stored, List<Change> changes, TableSettings table, KeySpace keys) {
+    private static void replay(
+            Following stored, List<Change> changes, TableSettings table, KeySpace keys, boolean isLegacy) {
         long last = changes.get(changes.size() - 1).position;
-        if (last > stored.position) {
-            keys.ignoringExpiry(() -> changes.stream()
-                    .filter(change -> change.position > stored.position && !change.arguments.isEmpty())
-                    .forEach(change -> run(change.arguments, table, keys)));
-            keys.put(FOLLOWING, new Marker(stored.run, last).encode(), 0, KeySpace.SILENT);
+        if (last <= stored.getPosition()) {
+            return;
+        }
+        keys.ignoringExpiry(() -> changes.stream()
+                .filter(change -> change.position > stored.getPosition() && !change.arguments.isEmpty())
+                .forEach(change -> run(change.arguments, table, keys, isLegacy)));
+        if (isLegacy) {
+            keys.put(LEGACY_KEY, ByteString.copyFromUtf8(stored.getRun() + " " + last), 0, KeySpace.SILENT);
+        } else {
+            keys.setFollowing(stored.toBuilder().setPosition(last).build());
         }
     }
 
     /** Redis replicates only commands that succeed. So every error is a difference, and undoes the operation as a limit does. */
-    private static void run(List<ByteString> arguments, TableSettings table, KeySpace keys) {
+    private static void run(List<ByteString> arguments, TableSettings table, KeySpace keys, boolean isLegacy) {
         String name = arguments.get(0).toStringUtf8().toLowerCase(Locale.ROOT);
         var command = RedisCommand.newBuilder()
                 .addAllArguments(arguments)
@@ -104,8 +111,8 @@ public final class ReplayCommand {
         var reply = DataCommands.runNested(command, table, keys);
         if (reply.getKind() == RedisReply.Kind.ERROR) {
             throw RedisException.limit(reply.getText().toStringUtf8());
-        } else if (DataCommands.keysOf(command).contains(FOLLOWING)) {
-            throw RedisException.limit("the key " + FOLLOWING.toStringUtf8() + " is reserved");
+        } else if (isLegacy && DataCommands.keysOf(command).contains(LEGACY_KEY)) {
+            throw RedisException.limit("the key " + LEGACY_KEY.toStringUtf8() + " is reserved");
         }
     }
 }

@@ -250,6 +250,10 @@ public final class LocalReplica {
         node.publications.applied(id, entry, isPrimary());
     }
 
+    int clusterVersion() {
+        return node.clusterVersion;
+    }
+
     int subscribersOf(Publication message) {
         return node.publications.subscribersOf(id.table(), message);
     }

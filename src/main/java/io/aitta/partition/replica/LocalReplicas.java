@@ -63,6 +63,9 @@ public final class LocalReplicas {
 
     volatile PublicationHandler publications = PublicationHandler.NONE;
 
+    /** 0 until the node has a topology. */
+    volatile int clusterVersion;
+
     public LocalReplicas() {
         this(new NodeClock());
     }
@@ -84,6 +87,10 @@ public final class LocalReplicas {
     }
 
     /** This node's clock, which is used for key expiry. */
+    public void setClusterVersion(int version) {
+        clusterVersion = version;
+    }
+
     public NodeClock clock() {
         return clock;
     }

@@ -218,6 +218,7 @@ class Proposer {
                     .sharing(local.writeMemory)
                     .recordingRemovalsIn(local.removals)
                     .countingSubscribers(local::subscribersOf)
+                    .atClusterVersion(local::clusterVersion)
                     .inRecoveryEpoch(status.term().recoveryEpoch());
         }
         term = status.term();

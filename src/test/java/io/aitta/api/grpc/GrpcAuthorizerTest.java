@@ -204,6 +204,15 @@ class GrpcAuthorizerTest {
     }
 
     @Test
+    void only_an_administrator_makes_a_table_follow_redis() throws Exception {
+        assertThat(inSession(redis("FOLLOW", "STOP"), WRITER)).isEqualTo("PERMISSION_DENIED");
+        byte[] request =
+                redis("FOLLOW", "START", "run", "0").getCalls(0).getExecute().toByteArray();
+        assertThat(respond("aitta.v1.Kv/Execute", request, WRITER)).contains("PERMISSION_DENIED");
+        assertThat(respond("aitta.v1.Kv/Execute", request, OWNER)).doesNotContain("PERMISSION_DENIED");
+    }
+
+    @Test
     void scripts_can_be_withheld_from_a_token() throws Exception {
         for (String command : List.of("EVAL", "EVAL_RO", "EVALSHA", "evalsha_ro")) {
             assertThat(inSession(redis(command), WITHOUT_SCRIPTS)).as(command).isEqualTo("PERMISSION_DENIED");

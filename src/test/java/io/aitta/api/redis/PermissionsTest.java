@@ -184,6 +184,15 @@ class PermissionsTest {
         }
     }
 
+    @Test
+    void onlyAnAdministratorMakesATableFollowRedis() {
+        client.call("AUTH", WRITER);
+        assertThat(client.call("FOLLOW", "START", "run", "0")).asString().startsWith("-NOPERM");
+        client.call("AUTH", OWNER);
+        // The permission suffices, but this test's topology does not allow the command.
+        assertThat(client.call("FOLLOW", "START", "run", "0")).asString().startsWith("-ERR");
+    }
+
     private static String shaOf(String source) {
         return Scripts.sha(ByteString.copyFromUtf8(source));
     }

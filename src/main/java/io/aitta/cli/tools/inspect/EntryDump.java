@@ -92,7 +92,11 @@ public record EntryDump(String partition, long row, long index, long term, Strin
             case FIELDS_CHANGED ->
                 "change " + change.getFieldsCount() + " rows of the " + ValueTypes.name(change.getType()) + " " + key
                         + (change.getDeletedRangesCount() == 0 ? "" : ", and delete ranges of its rows");
-            case KIND_UNSPECIFIED, UNRECOGNIZED -> "remove a stale expiry of " + key;
+            case KIND_UNSPECIFIED, UNRECOGNIZED ->
+                change.hasFollowing()
+                        ? "set the position in the import from Redis: "
+                                + TextFormat.printer().shortDebugString(change.getFollowing())
+                        : "remove a stale expiry of " + key;
         };
     }
 

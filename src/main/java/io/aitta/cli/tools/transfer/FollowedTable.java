@@ -1,17 +1,13 @@
 package io.aitta.cli.tools.transfer;
 
-import static io.aitta.kv.KeySpace.FOLLOWING;
-
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaTable;
-import io.aitta.client.Condition;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
-import io.aitta.client.SetOptions;
 import io.aitta.kv.Element;
 import io.aitta.kv.redis.ReplayCommand;
-import io.aitta.kv.redis.ReplayCommand.Marker;
+import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,8 +47,21 @@ final class FollowedTable {
         return confirmed;
     }
 
-    Optional<Marker> marker() {
-        return table.get(FOLLOWING).await().flatMap(stored -> Marker.parse(stored.bytes()));
+    /** Empty if the table follows no Redis. */
+    Optional<Following> following() {
+        var status = follow("STATUS");
+        return status.getElementsCount() == 0
+                ? Optional.empty()
+                : Optional.of(Following.newBuilder()
+                        .setRunBytes(status.getElements(0).getText())
+                        .setPosition(status.getElements(1).getInteger())
+                        .build());
+    }
+
+    private RedisReply follow(Object... arguments) {
+        return table.execute(
+                        Element.of("FOLLOW").and(Element.of(arguments).items()).items())
+                .await();
     }
 
     /**
@@ -60,21 +69,18 @@ final class FollowedTable {
      * switched over to any other content.
      */
     void claim() {
-        var marker = marker();
-        if (marker.isPresent() && marker.get().run().equals(run)) {
+        var following = following();
+        if (following.isPresent() && following.get().getRun().equals(run)) {
             return;
         }
-        if (marker.map(other -> other.position() >= 0).orElseGet(this::hasKeys)) {
+        if (following.map(other -> other.getPosition() >= 0).orElseGet(this::hasKeys)) {
             throw new RedisFollower.Failure("table '" + name() + "' is not empty; "
-                    + (marker.isPresent() ? "continue its import with --resume and its progress file, or " : "")
+                    + (following.isPresent() ? "continue its import with --resume and its progress file, or " : "")
                     + "delete its keys with 'aitta -t " + name() + " flush'");
         }
         // An empty table may have expired keys, which REPLAY would see.
         table.flush().await();
-        var options = SetOptions.DEFAULT.neverExpiring().onlyIf(Condition.absent());
-        if (!table.set(FOLLOWING, new Marker(run, confirmed).encode(), options)
-                .await()
-                .applied()) {
+        if (follow("START", run, confirmed).getInteger() == 0) {
             throw lost();
         }
     }
@@ -90,9 +96,7 @@ final class FollowedTable {
 
     /** Makes it an ordinary table again. */
     void release() {
-        if (marker().filter(stored -> stored.run().equals(run)).isPresent()) {
-            table.delete(FOLLOWING).await();
-        }
+        follow("STOP", run);
     }
 
     void add(Write write) {
@@ -147,8 +151,8 @@ final class FollowedTable {
     }
 
     private RedisFollower.Failure lost() {
-        return new RedisFollower.Failure(
-                "table '" + name() + "' no longer follows this import: its key " + FOLLOWING.toStringUtf8()
-                        + " was deleted or changed, by --finish, a flush, a restore or another import");
+        return new RedisFollower.Failure("table '" + name()
+                + "' no longer follows this import, because of --finish, FOLLOW STOP, a flush, a restore,"
+                + " another import, or the upgrade from release 0.1.0" + RedisFollower.START_AGAIN);
     }
 }

@@ -9,7 +9,7 @@ import io.aitta.client.AittaTable;
 import io.aitta.kv.Element;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.rdb.RdbFile;
-import io.aitta.kv.redis.ReplayCommand.Marker;
+import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.v1.RedisReply;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -42,7 +42,7 @@ public final class RedisFollower {
     /** For this long no client must have written, before the import is finished. */
     private static final Duration QUIET = Duration.ofSeconds(1);
 
-    private static final String START_AGAIN = "; flush the tables and start again without --resume";
+    static final String START_AGAIN = "; flush the tables and start again without --resume";
 
     /** The destination of the keys, and of the reports about them. */
     public interface Target {
@@ -187,6 +187,8 @@ public final class RedisFollower {
         read = sent = applied = progress.applied;
         failed = progress.failed;
         progress.tables.forEach((database, position) -> tables.put(database, open(database, position)));
+        // Fails before any change if the token or the cluster version would not allow releasing the tables.
+        tables.values().forEach(FollowedTable::following);
     }
 
     private void save(boolean finished) throws IOException {
@@ -239,8 +241,8 @@ public final class RedisFollower {
             }
         }
         sidecar.delete();
-        link.attach(ReplicationLink.NO_HISTORY, -2);
         try {
+            link.attach(ReplicationLink.NO_HISTORY, -2);
             int database = link.readSnapshot(new Snapshot(totalKeys));
             drain();
             read = sent = applied = new Position(link.offset(), database, read.changes);
@@ -267,7 +269,7 @@ public final class RedisFollower {
         try (var source = new RedisSource(address)) {
             long firstNewOffset = source.replication("second_repl_offset");
             for (var table : tables.values()) {
-                if (table.marker().map(Marker::position).orElse(0L) >= firstNewOffset) {
+                if (table.following().map(Following::getPosition).orElse(0L) >= firstNewOffset) {
                     throw new Failure("table '" + table.name()
                             + "' has changes that Redis has lost in a failover or restart" + START_AGAIN);
                 }
@@ -434,7 +436,8 @@ public final class RedisFollower {
     private void fail(int database, ByteString key, String problem) {
         if (!skipsFailures) {
             throw new Failure(
-                    "database " + database + ", key '" + TextFormat.escapeBytes(key) + "': " + problem
+                    "database " + database + (key.isEmpty() ? "" : ", key '" + TextFormat.escapeBytes(key) + "'") + ": "
+                            + problem
                             + "; '--resume --on-error skip' leaves out what cannot be applied, so that the tables differ from Redis");
         }
         failed++;

@@ -27,6 +27,7 @@ const COLUMNS = {
   list: [position('Index'), column('Value', 0)],
   set: [column('Member', 0)],
   zset: [position('Rank'), column('Member', 0), column('Score', 1, { number: true })],
+  array: [column('Index', 0, { number: true }), column('Value', 1)],
   stream: [column('ID', 0, {}), { label: 'Fields', wide: true, of: fields }],
 };
 

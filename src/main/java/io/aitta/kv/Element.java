@@ -13,10 +13,15 @@ import java.util.stream.Stream;
  * string, list, set   value
  * hash                field value [expires-at-millis]
  * zset                member score
+ * array               index value
+ *                     "next" index, if ARINSERT does not write to index 0 next; after the values
  * stream              "entry" id field value ...
  *                     "group" name last-delivered-id entries-read
  *                     "consumer" group name seen-millis active-millis
  *                     "pending" group id consumer delivered-millis deliveries
+ *                     "released" group id deliveries order
+ *                     "idempotency" duration-seconds max-ids-per-producer ids-added duplicates
+ *                     "idempotent" id producer name, after "idempotency"
  *                     "state" last-id entries-added max-deleted-id
  * </pre>
  *

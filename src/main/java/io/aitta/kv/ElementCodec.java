@@ -55,9 +55,11 @@ public final class ElementCodec {
 
     /** The element in the stored metadata, if the type has one. It follows the others. */
     public Optional<Element> decodeMetadata(ByteString stored) {
-        return type == VALUE_TYPE_STREAM
-                ? Optional.of(StreamElements.state(withoutGeneration(type, stored)))
-                : Optional.empty();
+        return switch (type) {
+            case VALUE_TYPE_STREAM -> Optional.of(StreamElements.state(withoutGeneration(type, stored)));
+            case VALUE_TYPE_ARRAY -> ArrayValue.decodeMetadata(withoutGeneration(type, stored));
+            default -> Optional.empty();
+        };
     }
 
     private Optional<Element> elementOf(ByteString name, ByteString value) {
@@ -66,6 +68,7 @@ public final class ElementCodec {
             case VALUE_TYPE_SET -> SetValue.memberOf(name).map(member -> Element.of(member));
             case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name).map(member -> Element.of(member, score(value)));
             case VALUE_TYPE_STREAM -> stream.decode(name, value);
+            case VALUE_TYPE_ARRAY -> Optional.of(Element.of(ArrayValue.indexText(name), value));
             default -> field(name, value);
         };
     }
@@ -97,6 +100,7 @@ public final class ElementCodec {
                                     .filter(member -> !row.hasValue() || !SET_REMOVALS.contains(change.getEvent()));
                         case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name);
                         case VALUE_TYPE_STREAM -> StreamElements.entryId(name);
+                        case VALUE_TYPE_ARRAY -> Optional.of(ArrayValue.indexText(name));
                         default -> HashValue.fieldOf(name);
                     };
             visible.map(HashField.newBuilder()::setName)
@@ -238,6 +242,11 @@ public final class ElementCodec {
                 elements.forEach(element -> StreamElements.load(stream, element));
                 stream.save(event);
             }
+            case VALUE_TYPE_ARRAY -> {
+                var array = new ArrayValue(rows);
+                elements.forEach(array::load);
+                array.save(event);
+            }
             default -> throw new IllegalArgumentException("not a collection type: " + type);
         }
     }
@@ -246,7 +255,7 @@ public final class ElementCodec {
         return switch (type) {
             case VALUE_TYPE_STREAM -> true;
             case VALUE_TYPE_HASH -> items == 2 || items == 3;
-            case VALUE_TYPE_SORTED_SET -> items == 2;
+            case VALUE_TYPE_SORTED_SET, VALUE_TYPE_ARRAY -> items == 2;
             default -> items == 1;
         };
     }

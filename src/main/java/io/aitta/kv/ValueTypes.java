@@ -24,13 +24,14 @@ public final class ValueTypes {
             case VALUE_TYPE_LIST -> "list";
             case VALUE_TYPE_SORTED_SET -> "zset";
             case VALUE_TYPE_STREAM -> "stream";
+            case VALUE_TYPE_ARRAY -> "array";
             case UNRECOGNIZED -> "unknown";
         };
     }
 
     /** The inverse of {@link #name}. */
     public static Optional<ValueType> named(String name) {
-        return EnumSet.range(ValueType.VALUE_TYPE_STRING, ValueType.VALUE_TYPE_STREAM).stream()
+        return EnumSet.range(ValueType.VALUE_TYPE_STRING, ValueType.VALUE_TYPE_ARRAY).stream()
                 .filter(type -> name(type).equals(name))
                 .findAny();
     }

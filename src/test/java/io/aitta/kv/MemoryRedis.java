@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -27,6 +28,9 @@ final class MemoryRedis {
 
     long nowMillis = 1;
 
+    /** That of the requests. */
+    int clusterVersion = Release.CURRENT.maxVersion();
+
     private int seed;
 
     /** @param line words that are separated by single spaces. Each character is one byte */
@@ -42,7 +46,7 @@ final class MemoryRedis {
             return plain(read(command));
         }
         var request = Commands.request(command).toBuilder();
-        request.getTableBuilder().setMaxRequestBytes(maxWriteBytes);
+        request.getTableBuilder().setMaxRequestBytes(maxWriteBytes).setClusterVersion(clusterVersion);
         var outcome = state.apply(nowMillis, Commands.write(request.build())).get(0);
         return outcome.hasRejected() ? "-ERR " + outcome.getRejected().getMessage() : plain(outcome.getRedis());
     }
@@ -53,7 +57,7 @@ final class MemoryRedis {
 
     private RedisReply read(RedisCommand command) {
         var get = Commands.read(command).toBuilder().setMaxReplyBytes(maxReplyBytes);
-        get.getRedisBuilder().setSeed(++seed);
+        get.getRedisBuilder().setSeed(++seed).getTableBuilder().setClusterVersion(clusterVersion);
         var outcome = state.get(get.build(), nowMillis);
         chunks = outcome.getPacked().getChunksCount();
         try {
@@ -74,7 +78,7 @@ final class MemoryRedis {
             case NIL, NIL_ARRAY -> null;
             case INTEGER -> reply.getInteger();
             case ERROR -> "-" + reply.getText().toStringUtf8();
-            case STATUS, BULK, DOUBLE -> reply.getText().toString(StandardCharsets.ISO_8859_1);
+            case STATUS, BULK, DOUBLE, BIG_NUMBER -> reply.getText().toString(StandardCharsets.ISO_8859_1);
             case NESTED_MAP -> Lists.partition(Lists.transform(reply.getElementsList(), MemoryRedis::plain), 2);
             default -> reply.getElementsList().stream().map(MemoryRedis::plain).toList();
         };

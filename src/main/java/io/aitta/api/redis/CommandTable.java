@@ -96,10 +96,12 @@ final class CommandTable {
         addAlone("sentinel", -2, Right.ANY_TOKEN, Keys.NONE, Sentinel::sentinel);
         addAlone("config", -2, Right.ANY_TOKEN, Keys.NONE, ServerCommands::config);
         addAlone("info", -1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::info);
+        add("lastsave", 1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::lastSave);
         add("latency", -2, Right.ANY_TOKEN, Keys.NONE, SlowLogCommands::latency);
         addAlone("slowlog", -2, Right.ANY_TOKEN, Keys.NONE, SlowLogCommands::slowLog);
         add("time", 1, Right.ANY_TOKEN, Keys.NONE, new TimeCommand()::plan);
         addAlone("wait", 3, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForReplicas);
+        addAlone("waitaof", 4, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForFsync);
     }
 
     Optional<Command> find(String name) {

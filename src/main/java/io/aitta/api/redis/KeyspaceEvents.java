@@ -18,7 +18,7 @@ record KeyspaceEvents(String flags) {
     /** The names of all channels with notifications begin with this. */
     static final ByteString CHANNEL_PREFIX = ByteString.copyFromUtf8("__key");
 
-    private static final String ALL_CLASSES = "g$lshzxetd";
+    private static final String ALL_CLASSES = "g$lshzxetda";
     private static final String FLAGS = ALL_CLASSES + "nKEm";
 
     /** Ignores characters that are not flags. */
@@ -97,6 +97,7 @@ record KeyspaceEvents(String flags) {
                     case VALUE_TYPE_HASH -> 'h';
                     case VALUE_TYPE_SORTED_SET -> 'z';
                     case VALUE_TYPE_STREAM -> 't';
+                    case VALUE_TYPE_ARRAY -> 'a';
                     default -> '$';
                 };
         };

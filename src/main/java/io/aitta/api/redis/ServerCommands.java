@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 
 /** Commands about the server as a whole. */
@@ -224,8 +225,23 @@ final class ServerCommands {
      * acknowledged write is on a majority, so there is nothing to wait for.
      */
     static Plan waitForReplicas(Request request) {
-        request.integer(1);
-        if (request.integer(2) < 0) {
+        return waitForReplicas(request, 1, Reply::integer);
+    }
+
+    /** Every replica fsyncs a write before it acknowledges it, so this is WAIT with another form of reply. */
+    static Plan waitForFsync(Request request) {
+        if (request.integer(1) != 0 && request.integer(1) != 1) {
+            throw new RedisException("ERR value is out of range, value must between 0 and 1");
+        } else if (request.integer(2) < 0) {
+            throw new RedisException("ERR value is out of range, must be positive");
+        }
+        return waitForReplicas(request, 2, replicas -> Reply.of(List.of(1, replicas)));
+    }
+
+    /** @param position that of the number of replicas, which the timeout follows */
+    private static Plan waitForReplicas(Request request, int position, LongFunction<Reply> toReply) {
+        request.integer(position);
+        if (request.integer(position + 1) < 0) {
             throw new RedisException("ERR timeout is negative");
         }
         int voters = request.services.node().topology().current().getPartitionsList().stream()
@@ -235,6 +251,11 @@ final class ServerCommands {
                         .count())
                 .min()
                 .orElse(1);
-        return Reply.integer(voters / 2);
+        return toReply.apply(voters / 2);
+    }
+
+    /** Every acknowledged write is on disk, so the last save is always now. */
+    static Plan lastSave(Request request) {
+        return Reply.integer(request.services.node().partitions().nowMillis() / 1000);
     }
 }

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.keys.RedisCalls;
+import io.aitta.kv.ArrayValue;
 import io.aitta.kv.Element;
 import io.aitta.kv.ElementCodec;
 import io.aitta.kv.ValueTypes;
@@ -54,7 +55,16 @@ record ElementBrowser(RedisCalls redis) {
         return execute(table, call, "DUMPPART", key, ValueTypes.name(type), cursor, limit, "BYSCORE")
                 .thenApply(part -> new ElementCodec.Page(
                         DumpCommands.elementsOf(part), part.getElements(0).getText()))
-                .thenApply(page -> type == ValueType.VALUE_TYPE_STREAM ? entries(page) : page);
+                .thenApply(page -> switch (type) {
+                    case VALUE_TYPE_STREAM -> entries(page);
+                    case VALUE_TYPE_ARRAY ->
+                        new ElementCodec.Page(
+                                page.elements().stream()
+                                        .filter(ArrayValue::isValue)
+                                        .toList(),
+                                page.next());
+                    default -> page;
+                });
     }
 
     private static ElementCodec.Page entries(ElementCodec.Page page) {

@@ -10,16 +10,20 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Element;
+import io.aitta.kv.stream.StreamElements;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 
 /**
- * A DUMP payload: an encoding byte, the value, the RDB version and a CRC-64. Reads the encodings of Redis 4 to 7.4 and Valkey 9, and
+ * A DUMP payload: an encoding byte, the value, the RDB version and a CRC-64. Reads the encodings of Redis 4 to 8.8 and Valkey 9.1, and
  * writes the simplest one for each type, which all later versions accept too.
  */
 public record Rdb(ValueType type, List<Element> elements) {
+    /** The newest servers whose encodings are known, for messages. */
+    public static final String NEWEST_SERVERS = "Redis 8.8 and Valkey 9.1";
+
     private static final int STRING = 0;
     private static final int LIST = 1;
     private static final int SET = 2;
@@ -45,6 +49,7 @@ public record Rdb(ValueType type, List<Element> elements) {
     private static final int VERSION_OF_REDIS_5 = 9;
     private static final int VERSION_OF_REDIS_7 = 10;
     private static final int VERSION_OF_REDIS_7_4 = 12;
+    private static final int VERSION_OF_REDIS_8_8 = 14;
     private static final int FOOTER_BYTES = Short.BYTES + Long.BYTES;
 
     /** CRC-64/Jones, reflected. */
@@ -93,9 +98,16 @@ public record Rdb(ValueType type, List<Element> elements) {
             case ZSET -> of(VALUE_TYPE_SORTED_SET, 2, in.lazily(() -> List.of(in.string(), in.score())));
             case ZSET_ZIPLIST -> of(VALUE_TYPE_SORTED_SET, 2, in.ziplist());
             case ZSET_LISTPACK -> of(VALUE_TYPE_SORTED_SET, 2, in.listpack());
-            case RdbStreams.REDIS_5, RdbStreams.REDIS_7, RdbStreams.REDIS_7_2 ->
-                new Unread(VALUE_TYPE_STREAM, RdbStreams.read(in, encoding));
-            default -> throw new IllegalArgumentException("RDB type " + encoding + " is not supported");
+            case RdbStreams.REDIS_5,
+                    RdbStreams.REDIS_7,
+                    RdbStreams.REDIS_7_2,
+                    RdbStreams.REDIS_8_6,
+                    RdbStreams.REDIS_8_8 -> new Unread(VALUE_TYPE_STREAM, RdbStreams.read(in, encoding));
+            case RdbArrays.ENCODING -> new Unread(ValueType.VALUE_TYPE_ARRAY, RdbArrays.read(in));
+            default ->
+                throw new IllegalArgumentException(
+                        "RDB type " + encoding + " is not supported. Aitta knows the types of " + NEWEST_SERVERS
+                                + ", except those of modules; delete the key, or copy with 'aitta import' without --follow");
         };
     }
 
@@ -129,9 +141,17 @@ public record Rdb(ValueType type, List<Element> elements) {
 
     public ByteString encode() {
         var out = new RdbOutput();
-        int version = type == VALUE_TYPE_STREAM ? VERSION_OF_REDIS_7 : VERSION_OF_REDIS_5;
+        int version = VERSION_OF_REDIS_5;
         switch (type) {
-            case VALUE_TYPE_STREAM -> RdbStreams.write(out, elements);
+            case VALUE_TYPE_STREAM -> {
+                boolean needsRedis8 = elements.stream().anyMatch(StreamElements::needsRedis8);
+                RdbStreams.write(out, elements, needsRedis8 ? RdbStreams.REDIS_8_8 : RdbStreams.REDIS_7);
+                version = needsRedis8 ? VERSION_OF_REDIS_8_8 : VERSION_OF_REDIS_7;
+            }
+            case VALUE_TYPE_ARRAY -> {
+                RdbArrays.write(out, elements);
+                version = VERSION_OF_REDIS_8_8;
+            }
             case VALUE_TYPE_LIST -> writeStrings(out.oneByte(LIST));
             case VALUE_TYPE_SET -> writeStrings(out.oneByte(SET));
             case VALUE_TYPE_HASH -> version = writeHash(out);

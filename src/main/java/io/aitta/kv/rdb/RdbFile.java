@@ -13,7 +13,14 @@ public final class RdbFile {
     /** "REDIS" and four digits, or "VALKEY" and three. */
     private static final int HEADER_BYTES = 9;
 
+    /** Says what is wrong with a library of functions, and what to do. */
+    public static final String NO_FUNCTIONS = "functions are not supported; turn them into scripts";
+
     private static final int MODULE_VALUE = 7;
+
+    /** In Redis, what a module has attached to the next key. In Valkey, slots that are being imported. */
+    private static final int KEY_METADATA_OR_SLOT_IMPORT = 0xf3;
+
     private static final int SLOT_SIZES = 0xf4;
     private static final int FUNCTIONS = 0xf5;
     private static final int MODULE_METADATA = 0xf7;
@@ -72,7 +79,8 @@ public final class RdbFile {
     }
 
     private int readAll() {
-        checkArgument(in.take(HEADER_BYTES).toStringUtf8().matches("(REDIS|VALKEY)\\d+"), "it is not in RDB format");
+        String header = in.take(HEADER_BYTES).toStringUtf8();
+        checkArgument(header.matches("(REDIS|VALKEY)\\d+"), "it is not in RDB format");
         for (int code = in.unsignedByte(); code != RdbInput.END; code = in.unsignedByte()) {
             switch (code) {
                 case DATABASE -> database = (int) in.length();
@@ -83,9 +91,15 @@ public final class RdbFile {
                 case DATABASE_SIZES -> skipNumbers(2);
                 case SLOT_SIZES -> skipNumbers(3);
                 case MODULE_METADATA -> skipModuleData();
+                case KEY_METADATA_OR_SLOT_IMPORT ->
+                    throw new IllegalArgumentException(
+                            header.startsWith("VALKEY")
+                                    ? "Valkey is migrating slots; import while no slots move"
+                                    : "a module has attached metadata to a key in database " + database
+                                            + "; import without --follow");
                 case FUNCTIONS -> {
                     in.string();
-                    visitor.unsupported(database, ByteString.EMPTY, "functions are not supported");
+                    visitor.unsupported(database, ByteString.EMPTY, NO_FUNCTIONS);
                 }
                 default -> readKey(code, in.string());
             }

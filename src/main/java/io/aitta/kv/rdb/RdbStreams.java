@@ -1,12 +1,14 @@
 package io.aitta.kv.rdb;
 
 import static com.google.common.base.Preconditions.checkArgument;
+import static io.aitta.kv.stream.StreamElements.NO_IDEMPOTENCY;
 
 import com.google.common.collect.Multimaps;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Element;
 import io.aitta.kv.stream.StreamId;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
@@ -21,6 +23,12 @@ final class RdbStreams {
     static final int REDIS_5 = 15;
     static final int REDIS_7 = 19;
     static final int REDIS_7_2 = 21;
+
+    /** Adds idempotent ids. */
+    static final int REDIS_8_6 = 26;
+
+    /** Adds the entries that XNACK has released. */
+    static final int REDIS_8_8 = 27;
 
     private static final int DELETED = 1;
     private static final int SAME_FIELDS = 2;
@@ -44,7 +52,28 @@ final class RdbStreams {
         }
         elements.add(Element.of("state", last, added, maxDeleted));
         in.repeat(() -> readGroup(in, encoding, elements));
+        if (encoding >= REDIS_8_6) {
+            readIdempotentIds(in, elements);
+        }
         return elements;
+    }
+
+    private static void readIdempotentIds(RdbInput in, List<Element> elements) {
+        long seconds = in.length();
+        long perProducer = in.length();
+        var ids = new ArrayList<Element>();
+        in.repeat(() -> {
+            var producer = in.string();
+            in.repeat(() -> {
+                var name = in.string();
+                ids.add(Element.of("idempotent", id(in.length(), in.length()), in.charge(producer), name));
+            });
+        });
+        var settings = Element.of("idempotency", seconds, perProducer, in.length(), in.length());
+        if (!settings.equals(NO_IDEMPOTENCY) || !ids.isEmpty()) {
+            elements.add(settings);
+            elements.addAll(ids);
+        }
     }
 
     private static List<Element> readNode(RdbInput in) {
@@ -88,6 +117,15 @@ final class RdbStreams {
                         .and(deliveries.remove(id).items()));
             });
         });
+        if (encoding >= REDIS_8_8) {
+            in.repeat(() -> {
+                String id = rawId(in);
+                checkArgument(deliveries.containsKey(id), "a released entry is not pending");
+                // Any number that increases will do for the order.
+                elements.add(
+                        Element.of("released", group, id, deliveries.remove(id).get(1), elements.size()));
+            });
+        }
     }
 
     private static ByteString next(Iterator<ByteString> items) {
@@ -115,20 +153,44 @@ final class RdbStreams {
         return new StreamId(millis, sequence).toString();
     }
 
-    static void write(RdbOutput out, List<Element> elements) {
+    /** @param encoding {@link #REDIS_7} or {@link #REDIS_8_8} */
+    static void write(RdbOutput out, List<Element> elements, int encoding) {
         var kinds = Multimaps.index(elements, element -> element.text(0));
         var entries = kinds.get("entry");
         var state = kinds.get("state").get(0);
-        out.oneByte(REDIS_7).each(entries, entry -> writeNode(out, entry));
+        out.oneByte(encoding).each(entries, entry -> writeNode(out, entry));
         out.length(entries.size());
         writeId(out, state.text(1));
         writeId(out, entries.isEmpty() ? id(0, 0) : entries.get(0).text(1));
         writeId(out, state.text(3)).length(state.number(2));
         var consumers = Multimaps.index(kinds.get("consumer"), consumer -> consumer.get(1));
         var pending = Multimaps.index(kinds.get("pending"), entry -> entry.get(1));
-        out.each(
-                kinds.get("group"),
-                group -> writeGroup(out, group, consumers.get(group.get(1)), pending.get(group.get(1))));
+        var released = Multimaps.index(kinds.get("released"), entry -> entry.get(1));
+        out.each(kinds.get("group"), group -> {
+            var name = group.get(1);
+            writeId(out.string(name), group.text(2)).length(group.number(3));
+            writeDeliveries(out, pending.get(name), released.get(name));
+            writeConsumers(out, consumers.get(name), pending.get(name), encoding);
+            if (encoding >= REDIS_8_8) {
+                out.each(
+                        released.get(name).stream()
+                                .sorted(Comparator.comparingLong(entry -> entry.number(4)))
+                                .toList(),
+                        entry -> out.raw(rawId(entry.text(2))));
+            }
+        });
+        if (encoding >= REDIS_8_6) {
+            writeIdempotentIds(
+                    out, kinds.get("idempotency").stream().findAny().orElse(NO_IDEMPOTENCY), kinds.get("idempotent"));
+        }
+    }
+
+    private static void writeIdempotentIds(RdbOutput out, Element settings, List<Element> ids) {
+        var byProducer = Multimaps.index(ids, id -> id.get(2));
+        out.length(settings.number(1)).length(settings.number(2));
+        out.each(byProducer.keySet().asList(), producer -> out.string(producer)
+                .each(byProducer.get(producer), id -> writeId(out.string(id.get(3)), id.text(1))));
+        out.length(settings.number(3)).length(settings.number(4));
     }
 
     /** A node with one entry: a master entry without fields, then the flags, the id's offsets and the fields. */
@@ -140,14 +202,22 @@ final class RdbStreams {
         out.string(rawId(entry.text(1))).listpack(items);
     }
 
-    private static void writeGroup(RdbOutput out, Element group, List<Element> consumers, List<Element> pending) {
-        writeId(out.string(group.get(1)), group.text(2)).length(group.number(3));
-        out.each(pending, entry -> out.raw(rawId(entry.text(2)))
+    private static void writeDeliveries(RdbOutput out, List<Element> pending, List<Element> released) {
+        out.length(pending.size() + released.size());
+        pending.forEach(entry -> out.raw(rawId(entry.text(2)))
                 .littleEndian(entry.number(4), Long.BYTES)
                 .length(entry.number(5)));
+        released.forEach(entry ->
+                out.raw(rawId(entry.text(2))).littleEndian(0, Long.BYTES).length(entry.number(3)));
+    }
+
+    private static void writeConsumers(RdbOutput out, List<Element> consumers, List<Element> pending, int encoding) {
         var owned = Multimaps.index(pending, entry -> entry.get(3));
         out.each(consumers, consumer -> {
             out.string(consumer.get(2)).littleEndian(consumer.number(3), Long.BYTES);
+            if (encoding >= REDIS_7_2) {
+                out.littleEndian(consumer.number(4), Long.BYTES);
+            }
             out.each(owned.get(consumer.get(2)), entry -> out.raw(rawId(entry.text(2))));
         });
     }

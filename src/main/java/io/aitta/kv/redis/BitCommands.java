@@ -3,6 +3,7 @@ package io.aitta.kv.redis;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
+import com.google.common.base.Enums;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SizeLimits;
@@ -14,7 +15,6 @@ import io.aitta.kv.redis.DataCommand.Action;
 import java.util.Arrays;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.function.IntBinaryOperator;
 
 /** Commands on the bits of strings. Bit 0 is the highest bit of the first byte. */
 final class BitCommands {
@@ -27,8 +27,41 @@ final class BitCommands {
     /** Short operands are padded, so BITOP works on more bytes than it reads. */
     private static final int MAX_WORK_BYTES = SizeLimits.MAX_REQUEST;
 
-    /** AND, OR and XOR. */
-    private static final List<IntBinaryOperator> OPERATORS = List.of((a, b) -> a & b, (a, b) -> a | b, (a, b) -> a ^ b);
+    /** The operators of BITOP, each with the least number of source keys. */
+    private enum Operator {
+        AND(1),
+        OR(1),
+        XOR(1),
+        NOT(1),
+        ONE(1),
+        DIFF(2),
+        DIFF1(2),
+        ANDOR(2);
+
+        final int minSources;
+
+        Operator(int minSources) {
+            this.minSources = minSources;
+        }
+
+        /** Adds a byte of a source after the first to what the earlier ones of these have yielded. */
+        int accumulate(int rest, int next) {
+            return this == AND ? rest & next : this == XOR ? rest ^ next : rest | next;
+        }
+
+        /** @param repeated the bits that are set in more than one source after the first */
+        int finish(int first, int rest, int repeated) {
+            return switch (this) {
+                case AND, ANDOR -> first & rest;
+                case OR -> first | rest;
+                case XOR -> first ^ rest;
+                case NOT -> ~first;
+                case ONE -> (first ^ rest) & ~repeated;
+                case DIFF -> first & ~rest;
+                case DIFF1 -> ~first & rest;
+            };
+        }
+    }
 
     private BitCommands() {}
 
@@ -202,26 +235,18 @@ final class BitCommands {
     }
 
     private static Action combine(Invocation call) {
-        boolean inverts = call.word(1).equals("NOT");
-        if (inverts && call.size() != 4) {
-            throw new RedisException("ERR BITOP NOT must be called with a single source key.");
+        var operator =
+                Enums.getIfPresent(Operator.class, call.word(1)).toJavaUtil().orElseThrow(RedisException::syntax);
+        if (operator.compareTo(Operator.NOT) > 0) {
+            call.requireRedis8(operator.name());
         }
-        IntBinaryOperator operator = inverts ? (a, b) -> ~b : OPERATORS.get(call.choice(1, "AND", "OR", "XOR"));
+        if (operator == Operator.NOT && call.size() != 4) {
+            throw new RedisException("ERR BITOP NOT must be called with a single source key.");
+        } else if (call.size() - 3 < operator.minSources) {
+            throw new RedisException("ERR BITOP " + operator + " must be called with at least two source keys.");
+        }
         return keys -> {
-            byte[] result =
-                    Strings.get(keys, call.bytes(3)).orElse(ByteString.EMPTY).toByteArray();
-            long work = 0;
-            for (var key : call.from(inverts ? 3 : 4)) {
-                byte[] operand = Strings.get(keys, key).orElse(ByteString.EMPTY).toByteArray();
-                result = Arrays.copyOf(result, Math.max(result.length, operand.length));
-                work += result.length;
-                if (work > MAX_WORK_BYTES) {
-                    throw RedisException.tooLarge("input of BITOP", MAX_WORK_BYTES);
-                }
-                for (int i = 0; i < result.length; i++) {
-                    result[i] = (byte) operator.applyAsInt(result[i], i < operand.length ? operand[i] : 0);
-                }
-            }
+            byte[] result = combine(operator, call.from(3), keys);
             if (result.length == 0) {
                 keys.delete(call.bytes(2));
             } else {
@@ -232,5 +257,36 @@ final class BitCommands {
             }
             return Replies.integer(result.length);
         };
+    }
+
+    /** Shorter sources are padded with zeros. */
+    private static byte[] combine(Operator operator, List<ByteString> sources, KeySpace keys) throws Rejected {
+        byte[] result =
+                Strings.get(keys, sources.get(0)).orElse(ByteString.EMPTY).toByteArray();
+        byte[] rest = new byte[result.length];
+        Arrays.fill(rest, (byte) (operator == Operator.AND ? -1 : 0));
+        byte[] repeated = {};
+        long work = 0;
+        for (var key : sources.subList(1, sources.size())) {
+            byte[] source = Strings.get(keys, key).orElse(ByteString.EMPTY).toByteArray();
+            rest = Arrays.copyOf(rest, Math.max(rest.length, source.length));
+            repeated = operator == Operator.ONE ? Arrays.copyOf(repeated, rest.length) : repeated;
+            work += rest.length;
+            if (work > MAX_WORK_BYTES) {
+                throw RedisException.tooLarge("input of BITOP", MAX_WORK_BYTES);
+            }
+            for (int i = 0; i < rest.length; i++) {
+                int next = i < source.length ? source[i] : 0;
+                if (i < repeated.length) {
+                    repeated[i] |= (byte) (rest[i] & next);
+                }
+                rest[i] = (byte) operator.accumulate(rest[i], next);
+            }
+        }
+        result = Arrays.copyOf(result, rest.length);
+        for (int i = 0; i < result.length; i++) {
+            result[i] = (byte) operator.finish(result[i], rest[i], i < repeated.length ? repeated[i] : 0);
+        }
+        return result;
     }
 }

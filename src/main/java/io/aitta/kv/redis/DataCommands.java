@@ -53,6 +53,7 @@ public final class DataCommands {
         SortCommand.register(registry);
         HashCommands.register(registry);
         FieldExpiryCommands.register(registry);
+        ArrayCommands.register(registry.since(Feature.REDIS_8));
     }
 
     private DataCommands() {}

@@ -17,6 +17,7 @@ import io.aitta.kv.Strings;
 import io.aitta.kv.ValueTypes;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.stream.StreamElements;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
@@ -199,6 +200,11 @@ public final class DumpCommands {
     }
 
     private static void load(Invocation call, Elements rows, ValueType type, List<Element> elements) {
+        if (type == ValueType.VALUE_TYPE_ARRAY) {
+            call.requireRedis8("array");
+        } else if (type == ValueType.VALUE_TYPE_STREAM && elements.stream().anyMatch(StreamElements::needsRedis8)) {
+            call.requireRedis8("a stream with released entries or idempotent ids");
+        }
         elements.forEach(element -> checkSizes(call, type, element));
         try {
             ElementCodec.load(rows, type, elements, EVENT);

@@ -6,8 +6,10 @@ import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.HashValue;
+import io.aitta.kv.KeySpace;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.proto.v1.RedisReply;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.ToLongFunction;
@@ -18,7 +20,7 @@ final class FieldExpiryCommands {
     private static final long MAX_MILLIS = (1L << 46) - 1;
 
     private static final Set<String> CONDITIONS = Set.of("NX", "XX", "GT", "LT");
-    private static final String BAD_COUNT = "ERR Number of fields must be a positive integer";
+    static final String BAD_COUNT = "ERR Number of fields must be a positive integer";
 
     private static final int MISSING = -2;
     private static final int NEVER_EXPIRES = -1;
@@ -42,11 +44,40 @@ final class FieldExpiryCommands {
 
     /** A time in the past deletes the fields. */
     private static Action expire(Invocation call, long unitMillis, boolean isRelative) {
-        long millis = time(call, unitMillis, isRelative);
-        var condition = CONDITIONS.contains(call.word(3)) ? Set.of(call.word(3)) : Set.<String>of();
-        var names = names(call, 3 + condition.size(), "ERR Parameter `numFields` should be greater than 0");
+        long millis = time(call, 2, unitMillis, isRelative);
+        // Valkey accepts several conditions, and Redis 8 accepts one after the fields. Both replicate them as given.
+        int first = 3;
+        while (call.hasAfter(first + 1) && CONDITIONS.contains(call.word(first))) {
+            first++;
+        }
+        long count = call.hasAfter(first) ? Numbers.read(call.bytes(first + 1)).orElse(0) : 0;
+        boolean endsWithCondition = first == 3
+                && count > 0
+                && count == call.size() - first - 3
+                && CONDITIONS.contains(call.word(call.size() - 1));
+        var condition = new HashSet<String>();
+        for (int i = 3; i < first; i++) {
+            condition.add(call.word(i));
+        }
+        if (endsWithCondition) {
+            condition.add(call.word(call.size() - 1));
+        }
+        if (endsWithCondition || first > 4) {
+            call.requireRedis8(String.join(" ", condition));
+        }
+        if (condition.size() > 1 && (condition.contains("NX") || condition.containsAll(Set.of("GT", "LT")))) {
+            throw new RedisException("ERR Multiple condition flags specified");
+        }
+        var names = endsWithCondition && call.word(first).equals("FIELDS")
+                ? call.from(first + 2).subList(0, (int) count)
+                : names(call, first, "ERR Parameter `numFields` should be greater than 0");
         names.forEach(call::checkExpiringName);
+        return expire(call, names, condition, millis);
+    }
+
+    private static Action expire(Invocation call, List<ByteString> names, Set<String> condition, long millis) {
         return keys -> {
+            checkTime(call, keys, millis);
             var hash = HashCommands.openToWrite(call, keys, names);
             boolean deletes = millis <= keys.nowMillis();
             var reply = forEach(call, hash, names, name -> {
@@ -101,19 +132,23 @@ final class FieldExpiryCommands {
         return numbers.build();
     }
 
-    private static long time(Invocation call, long unitMillis, boolean isRelative) {
-        if (call.integer(2) < 0) {
+    /** Reads a time, in Unix milliseconds. The command must also call {@link #checkTime}. */
+    static long time(Invocation call, int position, long unitMillis, boolean isRelative) {
+        if (call.integer(position) < 0) {
             throw new RedisException("ERR invalid expire time, must be >= 0");
         }
-        long millis = call.expiry(2, unitMillis, isRelative);
-        if (millis > MAX_MILLIS) {
+        return call.expiry(position, unitMillis, isRelative);
+    }
+
+    /** Valkey has no such limit, so the commands that it replicates are exempt. */
+    static void checkTime(Invocation call, KeySpace keys, long millis) {
+        if (millis > MAX_MILLIS && !keys.isReplaying()) {
             throw call.invalidExpiry();
         }
-        return millis;
     }
 
     /** Reads FIELDS count name ..., which ends the command. */
-    private static List<ByteString> names(Invocation call, int position, String badCount) {
+    static List<ByteString> names(Invocation call, int position, String badCount) {
         if (!call.word(position).equals("FIELDS")) {
             throw new RedisException("ERR Mandatory argument FIELDS is missing or not at the right position");
         }

@@ -102,19 +102,27 @@ record GeoPoint(double longitude, double latitude) {
      * @param reach the distance to the shape's farthest point; like the others in meters
      */
     Set<Cell> cellsAround(double halfWidth, double halfHeight, double reach) {
+        double north = halfHeight / EARTH_RADIUS_METERS / RADIANS;
+        double east = halfWidth / EARTH_RADIUS_METERS / Math.cos((Math.abs(latitude) + north) * RADIANS) / RADIANS;
+        return cellsAround(
+                new GeoPoint(longitude - east, latitude - north),
+                new GeoPoint(longitude + east, latitude + north),
+                reach);
+    }
+
+    /** As above, for a shape with this bounding box. */
+    Set<Cell> cellsAround(GeoPoint southWest, GeoPoint northEast, double reach) {
         int level = Math.abs(latitude) > 80 ? -3 : Math.abs(latitude) > 66 ? -2 : -1;
         for (double covered = reach; covered < HALF_EQUATOR_METERS && level < FINEST; covered *= 2) {
             level++;
         }
         var home = cell(Math.max(1, level), MAX_LATITUDE);
-        double north = halfHeight / EARTH_RADIUS_METERS / RADIANS;
-        double east = halfWidth / EARTH_RADIUS_METERS / Math.cos((Math.abs(latitude) + north) * RADIANS) / RADIANS;
         var low = home.moved(-1, -1).corner(0);
         var high = home.moved(1, 1).corner(1);
-        if (low.latitude > latitude - north
-                || high.latitude < latitude + north
-                || low.longitude > longitude - east
-                || high.longitude < longitude + east) {
+        if (low.latitude > southWest.latitude
+                || high.latitude < northEast.latitude
+                || low.longitude > southWest.longitude
+                || high.longitude < northEast.longitude) {
             home = cell(Math.max(1, level - 1), MAX_LATITUDE);
         }
         var cells = new LinkedHashSet<Cell>();

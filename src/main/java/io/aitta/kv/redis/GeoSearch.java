@@ -16,6 +16,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 
 /** GEOSEARCH, GEORADIUS and their variants. They read the nine cells around the center, and sort in memory. */
 final class GeoSearch implements Action {
@@ -40,7 +41,10 @@ final class GeoSearch implements Action {
     /** The shape: a radius, or width and height, in the unit. Null until it is read. */
     private double[] sizes;
 
-    private double unitMeters;
+    /** Null unless this is the shape. It has its own center, and distances are in meters. */
+    private GeoPolygon polygon;
+
+    private double unitMeters = 1;
     private Comparator<Match> order;
     private long count;
     private boolean takesAny;
@@ -126,10 +130,16 @@ final class GeoSearch implements Action {
                 destination == 0 || with.isEmpty(),
                 (isSearch ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS")
                         + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
+        if (polygon != null) {
+            require(point == null && member == null && sizes == null, "syntax error");
+            point = polygon.center();
+        }
         require(
                 point != null || member != null,
                 "exactly one of FROMMEMBER or FROMLONLAT can be specified for " + call.text(0));
-        require(sizes != null, "exactly one of BYRADIUS and BYBOX can be specified for " + call.text(0));
+        require(
+                sizes != null || polygon != null,
+                "exactly one of BYRADIUS and BYBOX can be specified for " + call.text(0));
         require(count > 0 || !takesAny, "the ANY argument requires COUNT argument");
         order = order == null && count > 0 && !takesAny ? NEAREST : order;
         count = count == 0 ? Long.MAX_VALUE : count;
@@ -151,8 +161,21 @@ final class GeoSearch implements Action {
             return readShape(at + 1, "radius");
         } else if (option.equals("BYBOX") && left >= 3 && (sizes == null || isBox())) {
             return readShape(at + 1, "width", "height");
+        } else if (option.equals("BYPOLYGON") && left >= 2 && polygon == null) {
+            return readPolygon(at + 1, left - 1);
         }
         throw RedisException.syntax();
+    }
+
+    /** Returns the position of the last latitude. */
+    private int readPolygon(int countAt, int left) {
+        call.requireRedis8("BYPOLYGON");
+        long vertices = Streams.integer(call, countAt, "invalid number of vertices");
+        require(vertices >= 3 && vertices <= left / 2, "GEOSEARCH BYPOLYGON must have at least 3 vertices");
+        polygon = new GeoPolygon(IntStream.range(0, (int) vertices)
+                .mapToObj(vertex -> GeoCommands.point(call, countAt + 1 + 2 * vertex))
+                .toList());
+        return countAt + 2 * (int) vertices;
     }
 
     private static void require(boolean condition, String error) {
@@ -182,17 +205,11 @@ final class GeoSearch implements Action {
                 ? point
                 : GeoPoint.ofScore(set.score(member)
                         .orElseThrow(() -> new RedisException("ERR could not decode requested zset member")));
-        double halfWidth = sizes[0] * unitMeters / sizes.length;
-        double halfHeight = sizes[sizes.length - 1] * unitMeters / sizes.length;
         var matches = new ArrayList<Match>();
-        for (var cell :
-                center.cellsAround(halfWidth, halfHeight, isBox() ? Math.hypot(halfWidth, halfHeight) : halfWidth)) {
+        for (var cell : cells(center)) {
             set.visit(SortedSetValue.byScore(cell.firstScore(), false, cell.endScore(), true), entry -> {
                 var at = GeoPoint.ofScore(entry.score());
-                var bend = new GeoPoint(center.longitude(), at.latitude());
-                if (isBox()
-                        ? center.metersTo(bend) <= halfHeight && at.metersTo(bend) <= halfWidth
-                        : center.metersTo(at) <= halfWidth) {
+                if (isInShape(center, at)) {
                     call.hold(entry.member());
                     matches.add(new Match(entry, center.metersTo(at)));
                 }
@@ -208,6 +225,32 @@ final class GeoSearch implements Action {
         }
         keepBest(matches);
         return matches;
+    }
+
+    private Set<GeoPoint.Cell> cells(GeoPoint center) {
+        return polygon != null
+                ? polygon.cells()
+                : center.cellsAround(
+                        halfWidth(), halfHeight(), isBox() ? Math.hypot(halfWidth(), halfHeight()) : halfWidth());
+    }
+
+    private boolean isInShape(GeoPoint center, GeoPoint at) {
+        if (polygon != null) {
+            return polygon.contains(at);
+        }
+        var bend = new GeoPoint(center.longitude(), at.latitude());
+        return isBox()
+                ? center.metersTo(bend) <= halfHeight() && at.metersTo(bend) <= halfWidth()
+                : center.metersTo(at) <= halfWidth();
+    }
+
+    /** In meters. That of a circle is its radius. */
+    private double halfWidth() {
+        return sizes[0] * unitMeters / sizes.length;
+    }
+
+    private double halfHeight() {
+        return sizes[sizes.length - 1] * unitMeters / sizes.length;
     }
 
     private void keepBest(List<Match> matches) {

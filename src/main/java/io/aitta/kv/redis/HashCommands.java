@@ -5,6 +5,7 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.Decimal;
 import io.aitta.kv.Elements;
@@ -42,6 +43,10 @@ final class HashCommands {
         registry.add("hsetnx", 4, GROW, Keys.ONE, HashCommands::setIfMissing);
         registry.add("hstrlen", 3, READ, Keys.ONE, HashCommands::valueLength);
         registry.add("hvals", 2, READ, Keys.ONE, call -> all(call, false, true));
+        var newer = registry.since(Feature.REDIS_8);
+        newer.add("hgetdel", -5, SHRINK, Keys.ONE, HashCommands::getAndDelete);
+        newer.add("hgetex", -5, GROW, Keys.ONE, ExpiringFields::get);
+        newer.add("hsetex", -6, GROW, Keys.ONE, ExpiringFields::set);
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------
@@ -146,6 +151,20 @@ final class HashCommands {
             long deleted = call.from(2).stream().filter(hash::delete).count();
             hash.save("hdel");
             return Replies.integer(deleted);
+        };
+    }
+
+    static Action getAndDelete(Invocation call) {
+        var names = FieldExpiryCommands.names(call, 2, FieldExpiryCommands.BAD_COUNT);
+        return keys -> {
+            var hash = openToWrite(call, keys, names);
+            var values = new Aggregate(call, Replies.array());
+            for (var name : names) {
+                values.add(Replies.bulkOrNil(hash.get(name)));
+                hash.delete(name);
+            }
+            hash.save("hdel");
+            return values.build();
         };
     }
 

@@ -76,6 +76,11 @@ final class Invocation extends Arguments {
         return table.getDefaultTimeToLiveMillis();
     }
 
+    /** Rejects an option of an older command until the cluster version has {@link Feature#REDIS_8}. */
+    void requireRedis8(String option) {
+        RedisException.requireEnabled(Feature.REDIS_8, table.getClusterVersion(), option);
+    }
+
     /** Opens the collection whose key is at a position. */
     Elements open(KeySpace keys, int position, ValueType type) throws Rejected {
         return Elements.open(keys, bytes(position), type, defaultTimeToLiveMillis());

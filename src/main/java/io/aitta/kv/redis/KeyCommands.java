@@ -253,6 +253,7 @@ final class KeyCommands {
                 case VALUE_TYPE_LIST -> "quicklist";
                 case VALUE_TYPE_SORTED_SET -> "skiplist";
                 case VALUE_TYPE_STREAM -> "stream";
+                case VALUE_TYPE_ARRAY -> "sliced-array";
                 default -> "hashtable";
             };
         }

@@ -37,6 +37,10 @@ public final class Numbers {
         throw new RedisException(error);
     }
 
+    static boolean isInfinite(String text) {
+        return INFINITE.matcher(text).matches();
+    }
+
     /**
      * Checks a decimal number, and returns it unchanged.
      *

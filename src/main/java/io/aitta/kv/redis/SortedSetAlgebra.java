@@ -54,6 +54,10 @@ final class SortedSetAlgebra implements Action {
     private final double[] weights;
 
     private DoubleBinaryOperator aggregate = AGGREGATES.get(0);
+
+    /** AGGREGATE COUNT: the sum of the weights of the sets that have the member. */
+    private boolean ignoresScores;
+
     private boolean withScores;
     private long limit;
 
@@ -99,7 +103,11 @@ final class SortedSetAlgebra implements Action {
                     weights[key] = Numbers.score(call.bytes(++i), "ERR weight value is not a float");
                 }
             } else if (aggregates && option.equals("AGGREGATE") && call.hasAfter(i)) {
-                aggregate = AGGREGATES.get(call.choice(++i, "SUM", "MIN", "MAX"));
+                ignoresScores = call.word(++i).equals("COUNT");
+                if (ignoresScores) {
+                    call.requireRedis8("COUNT");
+                }
+                aggregate = AGGREGATES.get(ignoresScores ? 0 : call.choice(i, "SUM", "MIN", "MAX"));
             } else if (output == Output.REPLY && option.equals("WITHSCORES")) {
                 withScores = true;
             } else {
@@ -168,15 +176,19 @@ final class SortedSetAlgebra implements Action {
         return scores;
     }
 
+    private double weighted(double score, Operand operand) {
+        return ignoresScores ? operand.weight() : score * operand.weight();
+    }
+
     /** Looks up a member of the first operand in the others. Empty if it is not in the result. */
     private Optional<Double> scoreInResult(Entry entry, List<Operand> operands) {
-        double score = zeroIfNan(entry.score() * operands.get(0).weight());
+        double score = zeroIfNan(weighted(entry.score(), operands.get(0)));
         for (var other : operands.subList(1, operands.size())) {
             var found = other.score().apply(entry.member());
             if (found.isPresent() == (operator == Operator.DIFFERENCE)) {
                 return Optional.empty();
             } else if (found.isPresent()) {
-                double next = aggregate.applyAsDouble(score, found.get() * other.weight());
+                double next = aggregate.applyAsDouble(score, weighted(found.get(), other));
                 score = Double.isNaN(next) ? score : next;
             }
         }

@@ -129,7 +129,8 @@ final class StreamClaim {
             group.acknowledge(id);
             deleted.addElements(item);
         } else {
-            long counted = delivery.map(StreamDelivery::getCount).orElse(1L) + (wantsOnlyIds ? 0 : 1);
+            long before = delivery.map(StreamDelivery::getCount).orElse(1L);
+            long counted = wantsOnlyIds ? before : ConsumerGroup.deliveredAgain(before);
             consumer.assign(id, deliveredMillis, deliveries >= 0 ? deliveries : counted);
             claimed.addElements(item);
         }

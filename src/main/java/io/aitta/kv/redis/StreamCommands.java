@@ -5,10 +5,16 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 import static io.aitta.kv.redis.Streams.require;
 
+import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.stream.References;
 import io.aitta.kv.stream.StreamId;
+import io.aitta.kv.stream.StreamValue;
+import java.util.List;
+import java.util.Optional;
 
 /** Registers the commands on streams, and implements those on entries. */
 final class StreamCommands {
@@ -33,6 +39,12 @@ final class StreamCommands {
         var streams = Keys.found(StreamRead::keyPositions);
         registry.addBlocking("xread", -4, READ, streams, StreamRead::prepare, StreamRead::blocking);
         registry.addBlocking("xreadgroup", -7, SHRINK, streams, StreamRead::prepare, StreamRead::blocking);
+        var newer = registry.since(Feature.REDIS_8);
+        newer.add("xackdel", -6, SHRINK, Keys.ONE, call -> new StreamDeletion(call, true));
+        newer.add("xcfgset", -2, SHRINK, Keys.ONE, IdempotentAdd::configure);
+        newer.add("xdelex", -5, SHRINK, Keys.ONE, call -> new StreamDeletion(call, false));
+        newer.add("xidmprecord", 5, GROW, Keys.ONE, IdempotentAdd::record);
+        newer.add("xnack", -7, SHRINK, Keys.ONE, StreamGroupCommands::release);
     }
 
     private static Action add(Invocation call) {
@@ -54,12 +66,33 @@ final class StreamCommands {
             if (!stream.exists() && !options.mayCreate) {
                 return Replies.NIL;
             }
+            var name = options.idempotentName(fields);
+            var original = name.flatMap(known -> original(stream, options.producer, known, given, keys));
+            if (original.isPresent()) {
+                stream.idempotentIds().countDuplicate();
+                stream.save(KeySpace.SILENT);
+                return Streams.reply(original.get());
+            }
             var id = nextId(stream.lastId(), given, hasSequence, keys.clockMillis());
             stream.add(id, fields);
+            name.ifPresent(known -> stream.idempotentIds().add(options.producer, known, id, keys.clockMillis()));
             stream.save("xadd");
             options.trim(call, keys);
             return Streams.reply(id);
         };
+    }
+
+    /**
+     * The entry that an idempotent XADD repeats; empty if it is new. For a replicated command Redis has decided that, by its own
+     * clock: it sends a new entry with its id, and a duplicate without one.
+     */
+    private static Optional<StreamId> original(
+            StreamValue stream, ByteString producer, ByteString name, StreamId given, KeySpace keys) {
+        if (keys.isReplaying()) {
+            return given == null ? Optional.of(stream.lastId()) : Optional.empty();
+        }
+        require(given == null, "syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
+        return stream.idempotentIds().find(producer, name, keys.clockMillis());
     }
 
     /** @param given null to use the time */
@@ -92,6 +125,16 @@ final class StreamCommands {
 
         boolean mayCreate = true;
         boolean trims;
+
+        /** Null unless XADD is idempotent. */
+        ByteString producer;
+
+        /** Null for IDMPAUTO. */
+        private ByteString name;
+
+        /** Null if it is not given. */
+        private References references;
+
         private boolean isApproximate;
         private long maxLength;
         private StreamId lastRemovable = StreamId.MAX;
@@ -99,7 +142,7 @@ final class StreamCommands {
         /** -1 if it is not given, 0 for none. */
         private long limit = -1;
 
-        Options(Arguments call, boolean isAdd) {
+        Options(Invocation call, boolean isAdd) {
             for (; end < call.size(); end++) {
                 String option = Streams.option(call, end);
                 if (option.equals("MAXLEN") || option.equals("MINID")) {
@@ -109,12 +152,32 @@ final class StreamCommands {
                     require(limit >= 0, "The LIMIT argument must be >= 0.");
                 } else if (isAdd && option.equals("NOMKSTREAM")) {
                     mayCreate = false;
+                } else if (isAdd && (option.equals("IDMP") || option.equals("IDMPAUTO"))) {
+                    readProducer(call, option);
+                } else if (references == null
+                        && List.of("KEEPREF", "DELREF", "ACKED").contains(call.word(end))) {
+                    call.requireRedis8(call.word(end));
+                    references = References.valueOf(call.word(end));
                 } else {
                     break;
                 }
             }
             require(limit <= 0 || trims, "syntax error, LIMIT cannot be used without specifying a trimming strategy");
             require(limit < 0 || isApproximate, "syntax error, LIMIT cannot be used without the special ~ option");
+        }
+
+        private void readProducer(Invocation call, String option) {
+            call.requireRedis8(option);
+            require(producer == null, "syntax error, IDMP/IDMPAUTO specified multiple times");
+            producer = IdempotentAdd.id(call, ++end, "producer");
+            if (option.equals("IDMP")) {
+                require(call.hasAfter(end), "syntax error");
+                name = IdempotentAdd.id(call, ++end, "idempotent");
+            }
+        }
+
+        Optional<ByteString> idempotentName(List<ByteString> fields) {
+            return Optional.ofNullable(producer).map(given -> name != null ? name : IdempotentAdd.nameOf(fields));
         }
 
         private void readThreshold(Arguments call, boolean isLength) {
@@ -138,8 +201,10 @@ final class StreamCommands {
             }
             var stream = Streams.open(call, keys, 1);
             long most = !isApproximate || limit == 0 ? Long.MAX_VALUE : limit < 0 ? DEFAULT_LIMIT : limit;
-            long removed =
-                    stream.trim(Math.min(most, stream.entries().size() - maxLength), lastRemovable, isApproximate);
+            long count = Math.min(most, stream.entries().size() - maxLength);
+            long removed = references == null || references == References.KEEPREF
+                    ? stream.trim(count, lastRemovable, isApproximate)
+                    : stream.trim(count, lastRemovable, references);
             if (removed > 0) {
                 stream.save("xtrim");
             }

@@ -6,12 +6,16 @@ import io.aitta.kv.KeySpace;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.stream.ConsumerGroup;
 import io.aitta.kv.stream.ConsumerGroup.Member;
+import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.stream.StreamValue;
+import io.aitta.proto.record.v1.StreamDelivery;
 import io.aitta.proto.v1.RedisReply;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.function.LongUnaryOperator;
 
-/** XGROUP, XACK and XPENDING. */
+/** XGROUP, XACK, XNACK and XPENDING. */
 final class StreamGroupCommands {
     private StreamGroupCommands() {}
 
@@ -114,6 +118,54 @@ final class StreamGroupCommands {
         };
     }
 
+    /** XNACK key group SILENT | FAIL | FATAL IDS count id .. [RETRYCOUNT count] [FORCE] */
+    static Action release(Invocation call) {
+        LongUnaryOperator deliveries =
+                switch (call.word(3)) {
+                    case "SILENT" -> before -> Math.max(0, before - 1);
+                    case "FAIL" -> before -> before;
+                    case "FATAL" -> before -> Long.MAX_VALUE;
+                    default -> throw new RedisException("ERR mode must be SILENT, FAIL, or FATAL");
+                };
+        List<StreamId> ids = List.of();
+        boolean isForced = false;
+        for (int i = 4; i < call.size(); i++) {
+            if (call.word(i).equals("FORCE")) {
+                isForced = true;
+            } else if (Streams.option(call, i).equals("RETRYCOUNT")) {
+                long given = call.integer(++i);
+                require(given >= 0, "Invalid RETRYCOUNT value, must be >= 0");
+                deliveries = before -> given;
+            } else {
+                require(Streams.option(call, i).equals("IDS"), "Unrecognized XNACK option '" + call.text(i) + "'");
+                long count = call.atLeast(++i, 1, "ERR numids must be a positive integer");
+                require(count < call.size() - i, "number of IDs doesn't match numids");
+                ids = Streams.ids(call.from(i + 1).subList(0, (int) count));
+                i += ids.size();
+            }
+        }
+        require(!ids.isEmpty(), "syntax error, expected IDS keyword");
+        return release(call, ids, deliveries, isForced);
+    }
+
+    /** @param isForced whether entries that are not pending are released too */
+    private static Action release(Invocation call, List<StreamId> ids, LongUnaryOperator deliveries, boolean isForced) {
+        return keys -> {
+            var stream = Streams.open(call, keys, 1);
+            var group = Streams.group(call, stream);
+            long released = 0;
+            for (var id : ids) {
+                var before = group.delivery(id).map(StreamDelivery::getCount);
+                if (before.isPresent() || isForced && stream.fieldsOf(id).isPresent()) {
+                    group.release(id, deliveries.applyAsLong(before.orElse(0L)));
+                    released++;
+                }
+            }
+            stream.save(KeySpace.SILENT);
+            return Replies.integer(released);
+        };
+    }
+
     static Action pending(Invocation call) {
         if (call.size() == 3) {
             return keys -> summary(call, Streams.group(call, Streams.open(call, keys, 1)));
@@ -132,8 +184,9 @@ final class StreamGroupCommands {
             var reply = Replies.array();
             index.ifPresent(ids -> ids.visit(min, max, false, (id, row) -> {
                 var delivery = group.delivery(id).orElseThrow();
-                long idleMillis = Math.max(0, keys.clockMillis() - delivery.getMillis());
-                if (idleMillis >= minIdleMillis && count > 0) {
+                boolean isReleased = delivery.getRelease() != 0;
+                long idleMillis = isReleased ? -1 : Math.max(0, keys.clockMillis() - delivery.getMillis());
+                if ((isReleased || idleMillis >= minIdleMillis) && count > 0) {
                     reply.addElements(call.holdReply(Replies.array(
                             Streams.reply(id),
                             Replies.bulk(delivery.getConsumer()),

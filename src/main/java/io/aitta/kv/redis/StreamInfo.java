@@ -51,7 +51,7 @@ final class StreamInfo {
 
     /** There is no radix tree, but clients expect its fields. */
     private Fields header() {
-        return new Fields()
+        var fields = new Fields()
                 .add("length", stream.entries().size())
                 .add("radix-tree-keys", Math.min(1, stream.entries().size()))
                 .add("radix-tree-nodes", Math.min(1, stream.entries().size()) + 1)
@@ -59,6 +59,17 @@ final class StreamInfo {
                 .add("max-deleted-entry-id", stream.maxDeletedId())
                 .add("entries-added", stream.entriesAdded())
                 .add("recorded-first-entry-id", stream.entries().first());
+        // Other streams look as they do in Redis 7.4.
+        if (stream.idempotentIds().wasEverUsed()) {
+            var state = stream.idempotentIds().stored();
+            fields.add("idmp-duration", state.getDurationSeconds())
+                    .add("idmp-maxsize", state.getMaxIdsPerProducer())
+                    .add("pids-tracked", state.getProducers())
+                    .add("iids-tracked", state.getIds().getSize())
+                    .add("iids-added", state.getAdded())
+                    .add("iids-duplicates", state.getDuplicates());
+        }
+        return fields;
     }
 
     private RedisReply summary() {

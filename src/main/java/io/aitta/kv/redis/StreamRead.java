@@ -14,6 +14,7 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +39,9 @@ final class StreamRead {
     private long count = Long.MAX_VALUE;
     private long timeoutMillis = -1;
     private boolean isAcknowledged;
+
+    /** For CLAIM: how long a pending entry must have been idle. -1 without that option. */
+    private long minIdleMillis = -1;
 
     private StreamRead(Arguments call) {
         isGroupRead = call.word(0).equals("XREADGROUP");
@@ -80,11 +84,12 @@ final class StreamRead {
                 require(timeoutMillis >= 0, "timeout is negative");
             }
             case "GROUP" -> group = at + 1;
+            case "CLAIM" -> minIdleMillis = call.atLeast(at + 1, 0, "ERR min-idle-time must be a positive integer");
             case "NOACK" -> isAcknowledged = true;
             default -> throw RedisException.syntax();
         }
         require(
-                isGroupRead || group == 0 && !isAcknowledged,
+                isGroupRead || group == 0 && !isAcknowledged && minIdleMillis < 0,
                 "The " + option + " option is only supported by XREADGROUP. You called XREAD instead.");
         return widthOf(option);
     }
@@ -116,6 +121,13 @@ final class StreamRead {
 
     static Action prepare(Invocation call) {
         var read = new StreamRead(call);
+        if (read.minIdleMillis >= 0) {
+            call.requireRedis8("CLAIM");
+            if (read.timeoutMillis == 0) {
+                throw RedisException.limit(
+                        "CLAIM needs a BLOCK timeout above 0, because entries that become idle wake no client");
+            }
+        }
         return keys -> read.isGroupRead ? read.readAsGroup(call, keys) : read.read(call, keys);
     }
 
@@ -125,7 +137,7 @@ final class StreamRead {
             var stream = Streams.open(call, keys, firstKey + i);
             var id = Objects.requireNonNullElse(after.get(i), stream.lastId());
             boolean wantsLast = call.text(firstKey + streams.size() + i).equals("+");
-            var entries = wantsLast ? lastEntry(stream, call) : entriesAfter(stream, id, call);
+            var entries = wantsLast ? lastEntry(stream, call) : entriesAfter(stream, id, call, count);
             if (!entries.isEmpty()) {
                 add(reply, i, entries.values());
             }
@@ -142,12 +154,12 @@ final class StreamRead {
         return entries;
     }
 
-    private Map<StreamId, RedisReply> entriesAfter(StreamValue stream, StreamId last, Invocation call) {
+    private Map<StreamId, RedisReply> entriesAfter(StreamValue stream, StreamId last, Invocation call, long limit) {
         var entries = new LinkedHashMap<StreamId, RedisReply>();
-        if (stream.lastId().isAfter(last)) {
+        if (limit > 0 && stream.lastId().isAfter(last)) {
             stream.entries().visit(last.next(), StreamId.MAX, false, (id, row) -> {
                 var entry = Streams.entry(id, row);
-                return entries.put(id, call.holdReply(entry)) == null && entries.size() < count;
+                return entries.put(id, call.holdReply(entry)) == null && entries.size() < limit;
             });
         }
         return entries;
@@ -189,7 +201,9 @@ final class StreamRead {
     private record Delivery(StreamValue stream, ConsumerGroup group, Member consumer, Invocation call, long millis) {}
 
     private Collection<RedisReply> deliver(Delivery to) {
-        var entries = entriesAfter(to.stream, to.group.lastId(), to.call);
+        var delivered = minIdleMillis < 0 ? new ArrayList<RedisReply>() : claimIdle(to);
+        boolean hasClaimed = !delivered.isEmpty();
+        var entries = entriesAfter(to.stream, to.group.lastId(), to.call, count - delivered.size());
         for (var id : entries.keySet()) {
             to.group.advance(id);
             if (!isAcknowledged) {
@@ -197,9 +211,40 @@ final class StreamRead {
             }
         }
 
-        to.consumer.touch(to.millis, !entries.isEmpty() && !isAcknowledged);
+        to.consumer.touch(to.millis, hasClaimed || !entries.isEmpty() && !isAcknowledged);
+        entries.values().forEach(entry -> delivered.add(minIdleMillis < 0 ? entry : withHistory(entry, 0, 0)));
+        return delivered;
+    }
 
-        return entries.values();
+    /** Takes the released entries, and then those that have been idle the longest. It reads all pending entries of the group. */
+    private List<RedisReply> claimIdle(Delivery to) {
+        record Idle(StreamId id, long millis, long release, long deliveries) {}
+        var idle = new ArrayList<Idle>();
+        to.group.forEachDelivery((id, last) -> {
+            if (last.getRelease() != 0 || Math.max(0, to.millis - last.getMillis()) >= minIdleMillis) {
+                to.call.hold(id.encode());
+                idle.add(new Idle(id, last.getMillis(), last.getRelease(), last.getCount()));
+            }
+        });
+        idle.sort(Comparator.comparingLong(Idle::millis).thenComparingLong(Idle::release));
+        var claimed = new ArrayList<RedisReply>();
+        for (int i = 0; i < idle.size() && claimed.size() < count; i++) {
+            var next = idle.get(i);
+            var fields = to.stream.fieldsOf(next.id);
+            if (fields.isPresent()) {
+                claimed.add(to.call.holdReply(withHistory(
+                        Streams.entry(next.id, fields), Math.max(0, to.millis - next.millis), next.deliveries)));
+                to.consumer.assign(next.id, to.millis, ConsumerGroup.deliveredAgain(next.deliveries));
+            }
+        }
+        return claimed;
+    }
+
+    private static RedisReply withHistory(RedisReply entry, long idleMillis, long deliveries) {
+        return entry.toBuilder()
+                .addElements(Replies.integer(idleMillis))
+                .addElements(Replies.integer(deliveries))
+                .build();
     }
 
     private Collection<RedisReply> redeliver(Delivery to, StreamId last) {
@@ -213,7 +258,10 @@ final class StreamRead {
             entries.add(to.call.holdReply(entry));
             if (fields.isPresent()) {
                 to.consumer.assign(
-                        id, to.millis, to.group.delivery(id).orElseThrow().getCount() + 1);
+                        id,
+                        to.millis,
+                        ConsumerGroup.deliveredAgain(
+                                to.group.delivery(id).orElseThrow().getCount()));
             }
         }
         to.consumer.touch(to.millis, false);

@@ -6,17 +6,29 @@ import static io.aitta.kv.redis.DataCommand.Access.READ_VALUE;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.StringValue;
 import io.aitta.kv.Strings;
+import io.aitta.kv.ValueTypes;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Split;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import java.util.HexFormat;
+import java.util.List;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.IntStream;
 
 /** Commands on string values. */
 final class StringCommands {
+    /** The conditions on the value of a key, or on its digest. */
+    private static final Set<String> COMPARISONS = Set.of("IFEQ", "IFNE", "IFDEQ", "IFDNE");
+
+    private static final int DIGEST_CHARACTERS = 16;
+
     private StringCommands() {}
 
     static void register(Registry registry) {
@@ -43,6 +55,11 @@ final class StringCommands {
         registry.add("setrange", 4, GROW, Keys.ONE, StringCommands::setRange);
         registry.add("strlen", 2, READ, Keys.ONE, StringCommands::length);
         registry.add("substr", 4, READ_VALUE, Keys.ONE, StringCommands::getRange);
+        var newer = registry.since(Feature.REDIS_8);
+        newer.add("delex", -2, SHRINK, Keys.ONE, StringCommands::deleteIf);
+        newer.add("digest", 2, READ_VALUE, Keys.ONE, StringCommands::digest);
+        newer.add("increx", -2, GROW, Keys.ONE, BoundedIncrement::new);
+        newer.add("msetex", -4, GROW, Keys.found(StringCommands::countedPairs), StringCommands::setManyWithOptions);
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------
@@ -63,6 +80,32 @@ final class StringCommands {
 
     static Action length(Invocation call) {
         return keys -> Replies.integer(StringValue.open(keys, call.bytes(1), 0).length());
+    }
+
+    static Action digest(Invocation call) {
+        return keys -> Strings.get(keys, call.bytes(1))
+                .map(value -> Replies.bulk(digestOf(value)))
+                .orElse(Replies.NIL);
+    }
+
+    private static String digestOf(ByteString value) {
+        return HexFormat.of().toHexDigits(Xxh3.hash64(value.toByteArray()));
+    }
+
+    /** @param comparison one of {@link #COMPARISONS}. A missing key is unequal to everything */
+    private static boolean compare(KeySpace keys, ByteString key, String comparison, ByteString operand)
+            throws Rejected {
+        boolean wantsEqual = comparison.endsWith("EQ");
+        if (!comparison.startsWith("IFD")) {
+            return Strings.isEqual(keys, key, operand) == wantsEqual;
+        }
+        var value = Strings.get(keys, key);
+        if (value.isPresent() && operand.size() != DIGEST_CHARACTERS) {
+            throw new RedisException("ERR must be exactly " + DIGEST_CHARACTERS + " hexadecimal characters");
+        }
+        return value.filter(bytes -> digestOf(bytes).equalsIgnoreCase(operand.toStringUtf8()))
+                        .isPresent()
+                == wantsEqual;
     }
 
     static Action getRange(Invocation call) {
@@ -93,7 +136,7 @@ final class StringCommands {
         private final ByteString key;
         private final ByteString value;
 
-        /** NX, XX or IFEQ; null: none. */
+        /** NX, XX or one of {@link #COMPARISONS}; null: none. */
         private String condition;
 
         private ByteString expected;
@@ -113,7 +156,10 @@ final class StringCommands {
                         requireNone(condition != null);
                         condition = option;
                     }
-                    case "IFEQ" -> {
+                    case "IFEQ", "IFNE", "IFDEQ", "IFDNE" -> {
+                        if (!option.equals("IFEQ")) {
+                            call.requireRedis8(option);
+                        }
                         requireNone(condition != null || !call.hasAfter(i));
                         condition = option;
                         expected = call.bytes(++i);
@@ -144,7 +190,7 @@ final class StringCommands {
 
         private boolean holds(KeySpace keys) throws Rejected {
             return expected != null
-                    ? Strings.isEqual(keys, key, expected)
+                    ? compare(keys, key, condition, expected)
                     : keys.get(key).isPresent() == condition.equals("XX");
         }
     }
@@ -201,6 +247,60 @@ final class StringCommands {
                 }
             }
             set.run(keys);
+            return Replies.flag(true);
+        };
+    }
+
+    /** The keys of MSETEX count key value .. */
+    private static List<Integer> countedPairs(Arguments call) {
+        long count = call.hasAfter(0) ? Numbers.read(call.bytes(1)).orElse(0) : 0;
+        return count < 0 || count > (call.size() - 2) / 2
+                ? List.of()
+                : IntStream.rangeClosed(1, (int) count)
+                        .mapToObj(pair -> 2 * pair)
+                        .toList();
+    }
+
+    /** MSETEX count key value .. [NX | XX] [EX | PX | EXAT | PXAT time | KEEPTTL]. The condition must hold for all keys. */
+    static Action setManyWithOptions(Invocation call) {
+        call.atLeast(1, 1, "ERR invalid numkeys value");
+        var positions = countedPairs(call);
+        if (positions.isEmpty()) {
+            throw new RedisException("ERR wrong number of key-value pairs");
+        }
+        positions.forEach(position -> call.newValue(position + 1));
+        String condition = "";
+        boolean keeps = false;
+        long millis = 0;
+        for (int i = 2 + 2 * positions.size(); i < call.size(); i++) {
+            String option = call.word(i);
+            if (option.equals("NX") || option.equals("XX")) {
+                requireNone(!condition.isEmpty() && !condition.equals(option));
+                condition = option;
+            } else {
+                requireNone(keeps || millis != 0);
+                keeps = option.equals("KEEPTTL");
+                millis = keeps ? 0 : call.expiryOption(i++);
+            }
+        }
+        return setPairs(call, positions, condition, keeps, millis);
+    }
+
+    /** @param expiresAtMillis 0 if the command specifies no expiry */
+    private static Action setPairs(
+            Invocation call, List<Integer> positions, String condition, boolean keepsExpiry, long expiresAtMillis) {
+        return keys -> {
+            if (!condition.isEmpty()
+                    && positions.stream()
+                            .anyMatch(at -> keys.get(call.bytes(at)).isPresent() != condition.equals("XX"))) {
+                return Replies.flag(false);
+            }
+            for (int at : positions) {
+                long millis = keepsExpiry
+                        ? keys.keptExpiry(call.bytes(at), 0)
+                        : expiresAtMillis != 0 ? expiresAtMillis : defaultExpiry(call, keys);
+                keys.put(call.bytes(at), call.bytes(at + 1), millis);
+            }
             return Replies.flag(true);
         };
     }
@@ -268,6 +368,31 @@ final class StringCommands {
                 keys.delete(call.bytes(1));
             }
             return Replies.flag(isEqual);
+        };
+    }
+
+    /** DELEX key [comparison operand]. Without a comparison, it deletes a key of any type. */
+    static Action deleteIf(Invocation call) {
+        if (call.size() != 2 && call.size() != 4) {
+            throw call.wrongArity();
+        }
+        var key = call.bytes(1);
+        return keys -> {
+            var stored = keys.get(key);
+            if (stored.isEmpty()) {
+                return Replies.flag(false);
+            }
+            if (call.hasAfter(1)) {
+                if (ValueTypes.of(stored.get()) != ValueType.VALUE_TYPE_STRING) {
+                    throw new RedisException("ERR Key should be of string type if conditions are specified");
+                } else if (!COMPARISONS.contains(call.word(2))) {
+                    throw new RedisException("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+                } else if (!compare(keys, key, call.word(2), call.bytes(3))) {
+                    return Replies.flag(false);
+                }
+            }
+            keys.delete(key);
+            return Replies.flag(true);
         };
     }
 

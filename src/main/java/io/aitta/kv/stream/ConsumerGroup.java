@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /** A consumer group: its position in the stream, its consumers, and the entries that they have not acknowledged. */
@@ -115,9 +116,42 @@ public final class ConsumerGroup {
         var delivery = delivery(id);
         delivery.ifPresent(known -> {
             pending.remove(id);
-            consumer(known.getConsumer()).orElseThrow().owned.remove(id);
+            if (known.getRelease() == 0) {
+                consumer(known.getConsumer()).orElseThrow().owned.remove(id);
+            }
         });
         return delivery.isPresent();
+    }
+
+    /** Makes an entry pending without a consumer, so that any consumer can claim it at once. */
+    public void release(StreamId id, long deliveries) {
+        release(id, deliveries, state.getLastRelease() + 1);
+    }
+
+    /** @param order above 0; released entries are claimed in this order */
+    void release(StreamId id, long deliveries, long order) {
+        acknowledge(id);
+        state.setLastRelease(Math.max(order, state.getLastRelease()));
+        pending.insert(
+                id,
+                StreamDelivery.newBuilder()
+                        .setCount(deliveries)
+                        .setRelease(order)
+                        .build()
+                        .toByteString());
+    }
+
+    /** Visits all pending entries, in the order of their ids. The action must not write. */
+    public void forEachDelivery(BiConsumer<StreamId, StreamDelivery> action) {
+        pending.visit(StreamId.ZERO, StreamId.MAX, false, (id, row) -> {
+            action.accept(id, StreamValue.parse(StreamDelivery.parser(), row));
+            return true;
+        });
+    }
+
+    /** The number of deliveries after another one. XNACK FATAL sets the highest number, which stays. */
+    public static long deliveredAgain(long deliveries) {
+        return deliveries == Long.MAX_VALUE ? deliveries : deliveries + 1;
     }
 
     // ---- consumers ----------------------------------------------------------------------------------------------

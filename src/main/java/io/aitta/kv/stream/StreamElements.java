@@ -10,14 +10,23 @@ import io.aitta.proto.record.v1.StreamConsumer;
 import io.aitta.proto.record.v1.StreamDelivery;
 import io.aitta.proto.record.v1.StreamGroup;
 import io.aitta.proto.record.v1.StreamHeader;
+import io.aitta.proto.record.v1.StreamIdempotency;
+import io.aitta.proto.record.v1.StreamIdempotentId;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /** Translates between the rows of a {@link StreamValue} and {@link Element}s. An instance decodes one stream, in order. */
 public final class StreamElements {
     /** In the name of a group's row, the position of the letter after the group's number. */
     private static final int KIND = 1 + Long.BYTES;
+
+    /** What a stream has until it uses idempotent ids. This element may be left out. */
+    public static final Element NO_IDEMPOTENCY =
+            Element.of("idempotency", IdempotentIds.DEFAULT_SECONDS, IdempotentIds.DEFAULT_PER_PRODUCER, 0, 0);
+
+    private static final Set<String> KINDS_OF_REDIS_8 = Set.of("released", "idempotency", "idempotent");
 
     private final Map<Long, ByteString> groupNames = new HashMap<>();
 
@@ -36,6 +45,9 @@ public final class StreamElements {
         if (name.startsWith(StreamValue.GROUPS)) {
             return Optional.of(group(name.substring(1), row));
         }
+        if (name.byteAt(0) != 's') {
+            return idempotency(name, row);
+        }
         var group = groupNames.get(Elements.numberAt(name, 1, Long.BYTES));
         return switch (name.byteAt(KIND)) {
             case 'c' ->
@@ -48,15 +60,40 @@ public final class StreamElements {
                                 consumer.getActiveMillis()));
             case 'p' ->
                 Optional.of(parse(StreamDelivery.parser(), row))
-                        .map(sent -> Element.of(
-                                "pending",
-                                group,
-                                StreamId.decode(name),
-                                sent.getConsumer(),
-                                sent.getMillis(),
-                                sent.getCount()));
+                        .map(sent -> sent.getRelease() != 0
+                                ? Element.of(
+                                        "released", group, StreamId.decode(name), sent.getCount(), sent.getRelease())
+                                : Element.of(
+                                        "pending",
+                                        group,
+                                        StreamId.decode(name),
+                                        sent.getConsumer(),
+                                        sent.getMillis(),
+                                        sent.getCount()));
             default -> Optional.empty();
         };
+    }
+
+    private static Optional<Element> idempotency(ByteString name, ByteString row) {
+        if (name.equals(IdempotentIds.SETTINGS)) {
+            var state = parse(StreamIdempotency.parser(), row);
+            return Optional.of(Element.of(
+                    "idempotency",
+                    state.getDurationSeconds(),
+                    state.getMaxIdsPerProducer(),
+                    state.getAdded(),
+                    state.getDuplicates()));
+        }
+        if (name.startsWith(IdempotentIds.BY_ENTRY)) {
+            var named = parse(StreamIdempotentId.parser(), row);
+            return Optional.of(Element.of("idempotent", StreamId.decode(name), named.getProducer(), named.getName()));
+        }
+        return Optional.empty();
+    }
+
+    /** Whether an element is of a kind that came with Redis 8. */
+    public static boolean needsRedis8(Element element) {
+        return !element.items().isEmpty() && KINDS_OF_REDIS_8.contains(element.text(0));
     }
 
     private Element group(ByteString name, ByteString row) {
@@ -102,6 +139,12 @@ public final class StreamElements {
                 groupOf(stream, element)
                         .consumerOrNew(element.get(3), element.number(4))
                         .assign(id(element, 2), element.number(4), element.number(5));
+            case "released" -> {
+                checkArgument(element.number(4) > 0, "a released entry needs a positive order");
+                groupOf(stream, element).release(id(element, 2), element.number(3), element.number(4));
+            }
+            case "idempotency" -> loadIdempotency(stream.idempotentIds(), element);
+            case "idempotent" -> stream.idempotentIds().put(element.get(2), element.get(3), id(element, 1));
             case "state" -> {
                 checkArgument(
                         !stream.lastId().isAfter(id(element, 1))
@@ -111,6 +154,19 @@ public final class StreamElements {
             }
             default -> throw new IllegalArgumentException("a stream has no such kind of element");
         }
+    }
+
+    private static void loadIdempotency(IdempotentIds ids, Element element) {
+        long seconds = element.number(1);
+        long perProducer = element.number(2);
+        checkArgument(
+                seconds > 0
+                        && seconds <= IdempotentIds.MAX_SECONDS
+                        && perProducer > 0
+                        && perProducer <= IdempotentIds.MAX_PER_PRODUCER,
+                "the settings for idempotent ids are out of range");
+        ids.configure((int) seconds, (int) perProducer);
+        ids.setCounters(element.number(3), element.number(4));
     }
 
     private static void loadEntry(StreamValue stream, StreamId id, Element entry) {

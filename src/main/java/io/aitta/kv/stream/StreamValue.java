@@ -7,6 +7,8 @@ import io.aitta.kv.Elements;
 import io.aitta.proto.record.v1.StreamEntry;
 import io.aitta.proto.record.v1.StreamGroup;
 import io.aitta.proto.record.v1.StreamHeader;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +24,11 @@ import java.util.function.Consumer;
  *   (empty name)                             nothing; keeps the key of an empty stream
  *   e  id                                    StreamEntry
  *   g  name                                  StreamGroup
+ *   i                                        StreamIdempotency; this row and the next four are those of {@link IdempotentIds}
+ *   j  id                                    StreamIdempotentId
+ *   k  producer                              StreamProducer
+ *   l  producer number  id                   nothing; the entries that a producer has named
+ *   m  producer number  name                 the id of the entry
  *   s  group number  c  name                 StreamConsumer
  *   s  group number  o  consumer number  id  nothing; the pending entries that a consumer owns
  *   s  group number  p  id                   StreamDelivery
@@ -44,6 +51,10 @@ public final class StreamValue {
     private final StreamHeader.Builder header;
     private final IdIndex entries;
     private final Map<ByteString, ConsumerGroup> openGroups = new HashMap<>();
+
+    // Null until they are needed.
+    private List<ConsumerGroup> allGroups;
+    private IdempotentIds idempotentIds;
 
     public StreamValue(Elements rows) {
         this.rows = rows;
@@ -74,6 +85,9 @@ public final class StreamValue {
             rows.insert(ByteString.EMPTY, ByteString.EMPTY);
         }
         openGroups.values().forEach(ConsumerGroup::flush);
+        if (idempotentIds != null) {
+            idempotentIds.flush();
+        }
         rows.setMetadata(header.setEntries(entries.state()).build().toByteString());
         rows.save(event);
     }
@@ -138,6 +152,58 @@ public final class StreamValue {
         return size - entries.size();
     }
 
+    /**
+     * As {@link #trim}, exactly, and with regard to the groups. ACKED skips the entries that it must keep. This costs a lookup
+     * in each group for each entry.
+     */
+    public long trim(long count, StreamId max, References references) {
+        var last = references != References.ACKED
+                ? max
+                : groups().stream()
+                        .map(ConsumerGroup::lastId)
+                        .filter(max::isAfter)
+                        .min(Comparator.naturalOrder())
+                        .orElse(max);
+        var removable = new ArrayList<StreamId>();
+        // An operation exceeds its limits before it has removed more rows than this.
+        long most = Math.min(count, rows.maxWrittenRows() + 1L);
+        if (most > 0) {
+            entries.visit(
+                    StreamId.ZERO,
+                    last,
+                    false,
+                    (id, row) -> references == References.ACKED && isReferenced(id)
+                            || removable.add(id) && removable.size() < most);
+        }
+        for (var id : removable) {
+            entries.remove(id);
+            if (references == References.DELREF) {
+                dropReferences(id);
+            }
+        }
+        return removable.size();
+    }
+
+    /** Whether a group has yet to read or to acknowledge an id. */
+    public boolean isReferenced(StreamId id) {
+        return groups().stream()
+                .anyMatch(group ->
+                        id.isAfter(group.lastId()) || group.delivery(id).isPresent());
+    }
+
+    /** Acknowledges an id in all groups. */
+    public void dropReferences(StreamId id) {
+        groups().forEach(group -> group.acknowledge(id));
+    }
+
+    /** {@link #save} includes their changes. */
+    public IdempotentIds idempotentIds() {
+        if (idempotentIds == null) {
+            idempotentIds = new IdempotentIds(this);
+        }
+        return idempotentIds;
+    }
+
     /** Reads only the entries that stay. */
     private void keepNewest(long count) {
         var cut = new Cut();
@@ -198,6 +264,16 @@ public final class StreamValue {
         return Optional.ofNullable(openGroups.computeIfAbsent(name, absent -> rows.get(GROUPS.concat(name))
                 .map(row -> new ConsumerGroup(this, name, row))
                 .orElse(null)));
+    }
+
+    /** For commands that neither create nor destroy groups. */
+    private List<ConsumerGroup> groups() {
+        if (allGroups == null) {
+            var names = new ArrayList<ByteString>();
+            forEachNamed(GROUPS, (name, row) -> names.add(name));
+            allGroups = names.stream().map(name -> group(name).orElseThrow()).toList();
+        }
+        return allGroups;
     }
 
     /** For reading only, in the order of their names. */

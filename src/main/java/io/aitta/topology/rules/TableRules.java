@@ -2,6 +2,7 @@ package io.aitta.topology.rules;
 
 import static io.aitta.topology.rules.Descriptions.count;
 
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.AlterTableRequest;
@@ -73,7 +74,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it needs a single-partition table, because a split drops the index");
-        checkOptions(create.getOptions());
+        checkOptions(topology, create.getOptions());
         Validation.rejectIf(
                 topology.table(name).isPresent(),
                 ErrorReason.TABLE_EXISTS,
@@ -124,7 +125,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it is fixed when a table is created; export the keys into a new table");
-        checkOptions(alter.getOptions());
+        checkOptions(topology, alter.getOptions());
         TableInfo table = Validation.table(topology, alter.getName());
         TableInfo altered = table.withOptions(alter.getOptions());
         var next = topology.toBuilder();
@@ -138,12 +139,15 @@ final class TableRules {
     }
 
     /** The limit of {@code max_value_bytes} is a setting, so the node that gets the request checks it. */
-    private static void checkOptions(TableOptions options) {
+    private static void checkOptions(Topology topology, TableOptions options) {
         Validation.rejectField(
-                !options.getKeyspaceEvents().matches("[Ag$lshzxeKEtmdn]{0,64}"),
+                !options.getKeyspaceEvents().matches("[Ag$lshzxeKEtmdna]{0,64}"),
                 ErrorReason.BAD_OPTION,
                 "options.keyspace_events",
-                "invalid event class character; use 'Ag$lshzxeKEtmdn'");
+                "invalid event class character; use 'Ag$lshzxeKEtmdna'");
+        if (options.getKeyspaceEvents().contains("a")) {
+            Validation.requireFeature(topology, Feature.REDIS_8, "options.keyspace_events");
+        }
         Validation.rejectField(
                 options.getDefaultTimeToLiveMillis() < 0,
                 ErrorReason.BAD_OPTION,

@@ -13,20 +13,46 @@ import java.util.stream.Stream;
 
 /** A {@code redis-server} to compare with, and a connection to it. */
 public final class RealRedis implements AutoCloseable {
+    /** The newest releases on conda-forge. .ci/run installs them, and names each program in a variable. */
+    public enum Current {
+        REDIS_8("AITTA_TEST_REDIS_8"),
+        VALKEY("AITTA_TEST_VALKEY");
+
+        private final String variable;
+
+        Current(String variable) {
+            this.variable = variable;
+        }
+
+        public RealRedis start(Path directory) throws IOException {
+            String program = System.getenv(variable);
+            Prerequisites.require(
+                    program != null && Files.isExecutable(Path.of(program)), "the server that " + variable + " names");
+            return new RealRedis(directory, program);
+        }
+    }
+
     private final Process server;
     private final int port;
     private RespClient client;
 
     public RealRedis(Path directory) throws IOException {
+        this(directory, onPath());
+    }
+
+    private static String onPath() {
         Prerequisites.require(
                 Stream.of(System.getenv("PATH").split(File.pathSeparator))
                         .anyMatch(bin -> Files.isExecutable(Path.of(bin, "redis-server"))),
                 "redis-server");
+        return "redis-server";
+    }
 
+    private RealRedis(Path directory, String program) throws IOException {
         try (var socket = new ServerSocket(0)) {
             port = socket.getLocalPort();
         }
-        var command = new ProcessBuilder("redis-server", "--bind", "127.0.0.1", "--port", "" + port, "--save", "");
+        var command = new ProcessBuilder(program, "--bind", "127.0.0.1", "--port", "" + port, "--save", "");
         command.environment().put("LC_ALL", "C");
         server = command.directory(directory.toFile())
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)

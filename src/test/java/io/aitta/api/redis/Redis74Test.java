@@ -41,6 +41,13 @@ class Redis74Test extends RedisNodeFixture {
     }
 
     @Test
+    void everyWriteIsOnDiskAtOnce() {
+        long before = System.currentTimeMillis() / 1000;
+        expect(send(client, "SET k v", "WAITAOF 1 0 0", "WAITAOF 0 0 -1"), "OK", "[1, 0]", "-ERR timeout is negative");
+        assertThat((long) client.call("LASTSAVE")).isBetween(before, System.currentTimeMillis() / 1000);
+    }
+
+    @Test
     void clientsAreKilledByAge() {
         var old = connect();
         String id = old.call("CLIENT", "ID").toString();

@@ -11,6 +11,7 @@ import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.rdb.RdbFile;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.v1.RedisReply;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -248,6 +249,11 @@ public final class RedisFollower {
             read = sent = applied = new Position(link.offset(), database, read.changes);
         } catch (IllegalArgumentException e) {
             throw new Failure("the snapshot of Redis cannot be read: " + e.getMessage());
+        } catch (EOFException e) {
+            throw new Failure(
+                    "Redis has closed the connection before its snapshot was complete, and its log says why. It may lack"
+                            + " the memory to fork, have reached its client-output-buffer-limit for replicas, or hold a type that is newer"
+                            + " than " + Rdb.NEWEST_SERVERS + ". Remove the cause and start again");
         }
         replicationId = link.replicationId();
     }

@@ -3,8 +3,12 @@ package io.aitta.cli.tools.transfer;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.ArrayValue;
 import io.aitta.kv.Element;
 import io.aitta.kv.ValueTypes;
+import io.aitta.kv.rdb.Rdb;
+import io.aitta.kv.stream.IdempotentIds;
+import io.aitta.kv.stream.StreamElements;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -30,6 +34,7 @@ final class RedisSource implements AutoCloseable {
     private static final int PAGE_KEYS = 1_000;
     private static final int PAGE_ELEMENTS = 128;
     private static final int PREFETCHED_BYTES = 16 << 10;
+    private static final int MAX_DUMPED_BYTES = 8 << 20;
     private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):keys=(\\d+)");
 
     // Replies of PTTL and HPEXPIRETIME.
@@ -169,6 +174,7 @@ final class RedisSource implements AutoCloseable {
             case VALUE_TYPE_SORTED_SET -> scanElements("ZSCAN", key.name, 2, out);
             case VALUE_TYPE_LIST -> readList(key.name, out);
             case VALUE_TYPE_STREAM -> readStream(key.name, out);
+            case VALUE_TYPE_ARRAY -> readArray(key.name, out);
             default -> readString(key, out);
         }
         out.flush();
@@ -236,9 +242,26 @@ final class RedisSource implements AutoCloseable {
         }
     }
 
+    private void readArray(ByteString key, RowSplitter out) {
+        String last = Long.toUnsignedString(ArrayValue.MAX_INDEX);
+        for (long from = 0, found = PAGE_ELEMENTS; found == PAGE_ELEMENTS && from != ArrayValue.MAX_INDEX + 1; ) {
+            var page = call("ARSCAN", key, Long.toUnsignedString(from), last, "LIMIT", PAGE_ELEMENTS)
+                    .list();
+            for (var pair : Lists.transform(page, Reply::list)) {
+                out.add(Element.of(pair.get(0).bytes(), pair.get(1).bytes()));
+                from = Long.parseUnsignedLong(pair.get(0).text()) + 1;
+            }
+            found = page.size();
+        }
+        var next = call("ARNEXT", key);
+        ArrayValue.nextElement(next.value == null ? ArrayValue.MAX_INDEX + 1 : Long.parseUnsignedLong(next.text()))
+                .ifPresent(out::add);
+    }
+
     /** The groups' positions are read first, so that what is delivered meanwhile is delivered again, and not lost. */
     private void readStream(ByteString key, RowSplitter out) {
         var groups = call("XINFO", "GROUPS", key).list();
+        var idempotency = readIdempotency(key);
         forEachById(
                 from -> call("XRANGE", key, from, "+", "COUNT", PAGE_ELEMENTS),
                 entry -> out.add(Element.of("entry", entry.get(0).bytes())
@@ -250,7 +273,34 @@ final class RedisSource implements AutoCloseable {
                 stream.field("entries-added", stream.field("length", 0).number())
                         .number(),
                 stream.field("max-deleted-entry-id", "0-0").text()));
+        idempotency.forEach(out::add);
         groups.forEach(group -> readGroup(key, group, out));
+    }
+
+    /** Only DUMP shows the idempotent ids of a stream. It blocks Redis, so the stream must be small. */
+    private List<Element> readIdempotency(ByteString key) {
+        var stream = call("XINFO", "STREAM", key);
+        if (stream.field("iids-tracked", 0).number() == 0) {
+            var settings = Element.of(
+                    "idempotency",
+                    stream.field("idmp-duration", IdempotentIds.DEFAULT_SECONDS).number(),
+                    stream.field("idmp-maxsize", IdempotentIds.DEFAULT_PER_PRODUCER)
+                            .number(),
+                    stream.field("iids-added", 0).number(),
+                    stream.field("iids-duplicates", 0).number());
+            return settings.equals(StreamElements.NO_IDEMPOTENCY) ? List.of() : List.of(settings);
+        }
+        String advice = "; import with --follow, or when the ids have expired after the producers were stopped";
+        if (call("MEMORY", "USAGE", key).number() > MAX_DUMPED_BYTES) {
+            throw new JedisDataException("the stream is too large to read its idempotent ids" + advice);
+        }
+        try {
+            return Rdb.decode(call("DUMP", key).bytes(), Integer.MAX_VALUE, bytes -> {}).elements().stream()
+                    .filter(element -> element.text(0).startsWith("idempoten"))
+                    .toList();
+        } catch (IllegalArgumentException e) {
+            throw new JedisDataException("the idempotent ids of the stream cannot be read" + advice, e);
+        }
     }
 
     private void readGroup(ByteString key, Reply group, RowSplitter out) {
@@ -271,13 +321,22 @@ final class RedisSource implements AutoCloseable {
         }
         forEachById(
                 from -> call("XPENDING", key, name, from, "+", PAGE_ELEMENTS),
-                entry -> out.add(Element.of(
-                        "pending",
-                        name,
-                        entry.get(0).bytes(),
-                        entry.get(1).bytes(),
-                        ago(entry.get(2)),
-                        entry.get(3).number())));
+                // An entry that XNACK has released has no idle time. Their order cannot be read.
+                entry -> out.add(
+                        entry.get(2).number() < 0
+                                ? Element.of(
+                                        "released",
+                                        name,
+                                        entry.get(0).bytes(),
+                                        entry.get(3).number(),
+                                        1)
+                                : Element.of(
+                                        "pending",
+                                        name,
+                                        entry.get(0).bytes(),
+                                        entry.get(1).bytes(),
+                                        ago(entry.get(2)),
+                                        entry.get(3).number())));
     }
 
     private static long ago(Reply millis) {

@@ -2,6 +2,8 @@ package io.aitta.cli.tools.transfer;
 
 import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.Element;
+import io.aitta.kv.rdb.RdbFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -71,7 +73,20 @@ final class RedisTransaction {
             case "MULTI" -> isOpen = true;
             case "EXEC" -> isOpen = false;
             case "SELECT" -> database = number(command, 1);
-            case "PING", "REPLCONF", "PUBLISH", "SPUBLISH", "SCRIPT" -> {}
+            // PFDEBUG changes only how a HyperLogLog is encoded.
+            case "PING", "REPLCONF", "PUBLISH", "SPUBLISH", "SCRIPT", "PFDEBUG" -> {}
+            case "FUNCTION" -> addFunction(command);
+            case "CLUSTER", "TRIMSLOTS", "SFLUSH" ->
+                unsupported.add(new Unsupported(
+                        database,
+                        ByteString.EMPTY,
+                        word(command, 0) + " moves or deletes slots of a Redis Cluster; import while no slots move"));
+            case "RESTORE-ASKING" ->
+                add(
+                        database,
+                        Element.of("RESTORE")
+                                .and(command.subList(1, command.size()))
+                                .items());
             case "FLUSHALL" -> {
                 followed.forEach(each -> add(each, command));
                 List.copyOf(commands.keySet()).stream()
@@ -90,6 +105,14 @@ final class RedisTransaction {
         if (address.includes(to)) {
             commands.computeIfAbsent(to, first -> new ArrayList<>()).add(command);
             isFromWriter |= !DELETIONS.contains(word(command, 0));
+        }
+    }
+
+    /** Aitta has no functions, so deleting them changes nothing. */
+    private void addFunction(List<ByteString> command) {
+        if (!Set.of("DELETE", "FLUSH").contains(word(command, 1))) {
+            unsupported.add(new Unsupported(
+                    database, ByteString.EMPTY, "FUNCTION " + word(command, 1) + ": " + RdbFile.NO_FUNCTIONS));
         }
     }
 
@@ -118,7 +141,9 @@ final class RedisTransaction {
         for (int i = 2; i < command.size(); i++) {
             switch (word(command, i)) {
                 case "MAXLEN", "MINID" -> i += word(command, i + 1).equals("=") ? 2 : 1;
-                case "NOMKSTREAM" -> {}
+                case "NOMKSTREAM", "KEEPREF", "DELREF", "ACKED" -> {}
+                case "IDMPAUTO" -> i += 1;
+                case "IDMP" -> i += 2;
                 case "LIMIT" -> {
                     var exact = new ArrayList<>(command);
                     exact.subList(i, i + 2).clear();

@@ -36,6 +36,12 @@ final class ReplicationLink implements AutoCloseable {
     /** The default repl-timeout of Redis, which sends a PING every 10 s. */
     private static final Duration SILENCE = Duration.ofSeconds(60);
 
+    /**
+     * The newest Valkey whose snapshots {@link RdbFile} reads. A replica that names no version gets the format of Redis 7.2,
+     * and is disconnected if a key does not fit that format.
+     */
+    private static final String VALKEY_VERSION = "9.1.0";
+
     private static final String END_MARK = "$EOF:";
 
     private final Socket socket;
@@ -62,6 +68,9 @@ final class ReplicationLink implements AutoCloseable {
         send("REPLCONF", "capa", "eof", "capa", "psync2");
         // Redis rejects a PSYNC that is pipelined.
         status(socket.getInputStream());
+        send("REPLCONF", "version", VALKEY_VERSION);
+        // The reply is an error unless the server is Valkey 8 or later.
+        Resp.read(socket.getInputStream());
         send("PSYNC", knownId, knownOffset + 1);
         var receiver = new Thread(this::receive, "aitta-redis-replica");
         receiver.setDaemon(true);

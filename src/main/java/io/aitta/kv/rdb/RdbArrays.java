@@ -1,0 +1,61 @@
+package io.aitta.kv.rdb;
+
+import static com.google.common.base.Preconditions.checkArgument;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.ArrayValue;
+import io.aitta.kv.Element;
+import io.aitta.kv.Scores;
+import java.util.List;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/** An array in RDB: the number of values, the index of the last insertion if there is one, and each value after its index and a tag. */
+final class RdbArrays {
+    static final int ENCODING = 28;
+
+    private static final int STRING = 0;
+    private static final int INTEGER = 1;
+    private static final int DOUBLE = 2;
+    private static final int SHORT_STRING = 3;
+
+    private RdbArrays() {}
+
+    static Stream<Element> read(RdbInput in) {
+        long count = in.length();
+        checkArgument(count > 0, "the array is empty");
+        long next = in.length() == 0 ? 0 : in.length() + 1;
+        return Stream.concat(
+                LongStream.range(0, count).mapToObj(i -> Element.of(Long.toUnsignedString(in.length()), readValue(in))),
+                ArrayValue.nextElement(next).stream());
+    }
+
+    private static ByteString readValue(RdbInput in) {
+        return switch ((int) in.length()) {
+            case STRING, SHORT_STRING -> in.string();
+            case INTEGER -> in.charge(ByteString.copyFromUtf8(Long.toString(in.littleEndian(Long.BYTES))));
+            case DOUBLE ->
+                in.charge(ByteString.copyFromUtf8(format(Double.longBitsToDouble(in.littleEndian(Long.BYTES)))));
+            default -> throw new IllegalArgumentException("a value of an array is corrupt");
+        };
+    }
+
+    /** Redis stores a value as a double only if it is this text, which always has a point or an exponent. */
+    private static String format(double number) {
+        String text = number == 0 ? Double.toString(number) : Scores.format(number);
+        return text.contains(".") || text.contains("e") ? text : text + ".0";
+    }
+
+    static void write(RdbOutput out, List<Element> elements) {
+        var values = elements.stream().filter(ArrayValue::isValue).toList();
+        out.oneByte(ENCODING).length(values.size());
+        if (values.size() == elements.size()) {
+            out.length(0);
+        } else {
+            out.length(1)
+                    .length(Long.parseUnsignedLong(elements.get(values.size()).text(1)) - 1);
+        }
+        values.forEach(value ->
+                out.length(Long.parseUnsignedLong(value.text(0))).length(STRING).string(value.get(1)));
+    }
+}

@@ -9,7 +9,9 @@ import io.aitta.proto.record.v1.BroadcastAck;
 import io.aitta.proto.record.v1.BroadcastBatch;
 import io.aitta.proto.record.v1.BroadcastBatchOrBuilder;
 import io.aitta.proto.record.v1.DataMessage;
+import io.aitta.proto.record.v1.RedisQuery;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -18,6 +20,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -56,13 +59,20 @@ public final class Broadcaster {
 
         /** A node is new, or may have missed messages of this one. Called on another thread than the other methods. */
         default void nodeNeedsState() {}
+
+        /** This node's response to {@link #ask}; empty if this listener has none. */
+        default Optional<RedisReply> respond(RedisQuery query) {
+            return Optional.empty();
+        }
     }
 
     private record Batch(NodeId from, BroadcastBatch content) {}
 
     private sealed interface Command {}
 
-    private record Send(Broadcast message, CompletableFuture<Integer> total) implements Command {}
+    /** @param responses those to a query; filled before {@code total} completes */
+    private record Send(Broadcast message, CompletableFuture<Integer> total, List<RedisReply> responses)
+            implements Command {}
 
     private record Ack(NodeId from, BroadcastAck content) implements Command {}
 
@@ -178,10 +188,24 @@ public final class Broadcaster {
      * @return the sum of the listeners' results. Never fails: nodes that do not respond are left out
      */
     public CompletableFuture<Integer> send(Broadcast message) {
-        var send = new Send(message, new CompletableFuture<>());
+        return enqueue(message, List.of()).total();
+    }
+
+    /**
+     * Sends a query to all nodes. The caller must check that {@code Feature.REDIS_QUERIES} is enabled.
+     *
+     * @return the responses, in no particular order. Never fails: nodes that do not respond are left out
+     */
+    public CompletableFuture<List<RedisReply>> ask(RedisQuery query) {
+        var send = enqueue(Broadcast.newBuilder().setQuery(query).build(), new ArrayList<>());
+        return send.total().thenApply(done -> send.responses());
+    }
+
+    private Send enqueue(Broadcast message, List<RedisReply> responses) {
+        var send = new Send(message, new CompletableFuture<>(), responses);
         queuedBytes.addAndGet(bytesOf(send));
         sender.tell(send);
-        return send.total();
+        return send;
     }
 
     private static boolean publishes(Broadcast message) {
@@ -218,7 +242,13 @@ public final class Broadcaster {
             listeners.forEach(Listener::publicationsLost);
         }
         var ack = BroadcastAck.newBuilder().setProcess(batch.getProcess()).setSequence(batch.getSequence());
-        batch.getMessagesList().forEach(message -> ack.addCounts(deliverHere(message)));
+        for (var message : batch.getMessagesList()) {
+            ack.addCounts(deliverHere(message));
+            if (message.hasQuery()) {
+                listeners.forEach(
+                        listener -> listener.respond(message.getQuery()).ifPresent(ack::setResponse));
+            }
+        }
         transmit(from, DataMessage.newBuilder().setBroadcastAck(ack));
         return new Received(batch.getProcess(), batch.getSequence(), batch.getPublished() + publicationsIn(batch));
     }
@@ -302,7 +332,8 @@ public final class Broadcaster {
 
         private void sendNextBatch() {
             for (int bytes = 0; bytes < BATCH_BYTES && !queue.isEmpty(); inFlight.add(queue.remove())) {
-                bytes += bytesOf(queue.peek());
+                // A query ends its batch, so that an acknowledgement carries only one response, which may be large.
+                bytes += queue.peek().message().hasQuery() ? BATCH_BYTES : bytesOf(queue.peek());
             }
             var batch =
                     BroadcastBatch.newBuilder().setProcess(network.process()).setSequence(++sequence);
@@ -350,6 +381,9 @@ public final class Broadcaster {
                 int total = 0;
                 for (var ack : acks) {
                     total += ack.getCounts(i);
+                    if (ack.hasResponse() && inFlight.get(i).message().hasQuery()) {
+                        inFlight.get(i).responses().add(ack.getResponse());
+                    }
                 }
                 queuedBytes.addAndGet(-bytesOf(inFlight.get(i)));
                 inFlight.get(i).total().complete(total);

@@ -20,7 +20,11 @@ public enum Feature {
     REDIS_8(2),
 
     /** A table that follows a Redis server has its position in the apply state, and no longer in a key. */
-    FOLLOWING_STATE(2);
+    FOLLOWING_STATE(2),
+    /** {@code RedisQuery} in broadcasts, by which CLIENT LIST, PUBSUB CHANNELS, WAIT and others cover all nodes. */
+    REDIS_QUERIES(2),
+    /** A script's KEYS or SCAN in a sharded table is rejected if its pattern can match keys of other slots. */
+    COMPLETE_SCRIPT_SCANS(2);
 
     private final int version;
 

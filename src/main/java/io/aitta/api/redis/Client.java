@@ -146,6 +146,16 @@ final class Client {
         return tracker == null ? readLevel : ReadLevel.STRONG;
     }
 
+    /**
+     * Ends the effect of READONLY, so that the connection reads its own writes: on Redis, a connection that can write is
+     * connected to the primary. A client in cluster mode is redirected there instead, and keeps READONLY.
+     */
+    void beginWrite() {
+        if (!followsRedirects) {
+            readLevel = ReadLevel.STRONG;
+        }
+    }
+
     void beginCommand(Command command) {
         // CLIENT CACHING holds for the next command other than CLIENT, or for the next transaction.
         if (tracker != null && !isInTransaction() && !lastCommand.name().equals("client")) {

@@ -1,17 +1,22 @@
 package io.aitta.api.redis;
 
+import io.aitta.api.redis.RedisQueries.Call;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Replies;
+import io.aitta.proto.v1.RedisReply;
 import io.aitta.security.Role;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** CLIENT. It knows the clients of this node, and only administrators may see or affect those of others. */
+/** CLIENT. Only administrators may see or affect other clients, which may be on any node ({@link RedisQueries}). */
 final class ClientCommands {
     private ClientCommands() {}
 
@@ -32,10 +37,10 @@ final class ClientCommands {
                 yield Reply.OK;
             }
             case "SETINFO" -> setInfo(request);
-            case "INFO" -> text(line(request, client));
-            case "LIST" -> list(request);
-            case "KILL" -> kill(request);
-            case "UNBLOCK" -> unblock(request);
+            case "INFO" -> text(line(request.services, client));
+            case "LIST" -> onAllNodes(request, ClientCommands::joinLines);
+            case "KILL" -> onAllNodes(request, responses -> killed(request, responses));
+            case "UNBLOCK" -> onAllNodes(request, responses -> Reply.value(Replies.merge(responses)));
             case "REPLY" -> setReplyMode(request);
             case "TRACKING" -> TrackingCommands.tracking(request);
             case "CACHING" -> TrackingCommands.caching(request);
@@ -92,78 +97,113 @@ final class ClientCommands {
 
     // ---- other clients ------------------------------------------------------------------------------------------
 
-    private static Stream<Client> all(Request request) {
+    private static Plan onAllNodes(Request request, Function<List<RedisReply>, Reply> merge) {
         request.services.permissions().require(request, caller -> caller.requireEverywhere(Role.ADMIN));
+        return RedisQueries.plan(request, merge);
+    }
+
+    /** Runs LIST, KILL or UNBLOCK for the clients of this node. */
+    static RedisReply respond(Call call) {
+        return switch (call.word(1)) {
+            case "LIST" -> list(call);
+            case "KILL" -> kill(call);
+            case "UNBLOCK" -> unblock(call);
+            default -> throw call.unknownSubcommand();
+        };
+    }
+
+    private static Stream<Client> all(Call call) {
         // A client that was killed is gone at once, as in Redis, although its own thread has yet to close the
         // connection.
-        return request.services.clients().all().stream().filter(client -> !client.outbox.isDisconnected());
+        return call.services.clients().all().stream().filter(client -> !client.outbox.isDisconnected());
     }
 
     /** LIST [TYPE type | ID id ..]. */
-    private static Plan list(Request request) {
-        var clients = all(request);
-        if (request.size() > 3 && request.word(2).equals("ID")) {
-            var ids = IntStream.range(3, request.size())
-                    .mapToObj(request::integer)
-                    .collect(Collectors.toSet());
+    private static RedisReply list(Call call) {
+        var clients = all(call);
+        if (call.size() > 3 && call.word(2).equals("ID")) {
+            var ids = IntStream.range(3, call.size()).mapToObj(call::integer).collect(Collectors.toSet());
             clients = clients.filter(client -> ids.contains(client.id));
-        } else if (request.size() > 2) {
-            clients = clients.filter(filters(request, false));
+        } else if (call.size() > 2) {
+            clients = clients.filter(filters(call, false));
         }
-        return text(clients.map(client -> line(request, client)).collect(Collectors.joining()));
+        return Replies.bulk(clients.map(client -> line(call.services, client)).collect(Collectors.joining()));
     }
 
-    /** KILL address, or KILL with filters. */
-    private static Plan kill(Request request) {
-        if (request.size() < 3) {
-            throw request.wrongSubcommandArity();
+    private static Reply joinLines(List<RedisReply> responses) {
+        return text(
+                responses.stream().map(lines -> lines.getText().toStringUtf8()).collect(Collectors.joining()));
+    }
+
+    /** KILL address, or KILL with filters. Returns the number of victims. */
+    private static RedisReply kill(Call call) {
+        if (call.size() < 3) {
+            throw call.wrongSubcommandArity();
         }
-        boolean isByAddress = request.size() == 3;
-        var victims = all(request)
-                .filter(isByAddress ? client -> client.address.equals(request.text(2)) : filters(request, true))
+        var victims = all(call)
+                .filter(call.size() == 3 ? client -> client.address.equals(call.text(2)) : filters(call, true))
                 .toList();
-        if (isByAddress && victims.isEmpty()) {
-            throw new RedisException("ERR No such client");
-        }
         for (var victim : victims) {
-            if (victim == request.client) {
+            if (victim == call.localCaller) {
                 victim.isClosing = true;
             } else {
                 victim.outbox.disconnect();
             }
         }
-        request.services.permissions().auditChange(request, "killed " + victims.size() + " clients");
-        return isByAddress ? Reply.OK : Reply.integer(victims.size());
+        return Replies.integer(victims.size());
     }
 
-    private static Predicate<Client> filters(Request request, boolean skipsCaller) {
+    private static Reply killed(Request request, List<RedisReply> responses) {
+        long victims = Replies.merge(responses).getInteger();
+        boolean isByAddress = request.size() == 3;
+        if (isByAddress && victims == 0) {
+            throw new RedisException("ERR No such client");
+        }
+        request.services.permissions().auditChange(request, "killed " + victims + " clients");
+        return isByAddress ? Reply.OK : Reply.integer(victims);
+    }
+
+    private static Predicate<Client> filters(Call call, boolean skipsCaller) {
         var filters = new HashMap<String, Predicate<Client>>();
-        filters.put("SKIPME", client -> !skipsCaller || client != request.client);
-        for (int i = 2; i < request.size(); i += 2) {
-            if (!request.hasAfter(i)) {
+        filters.put("SKIPME", client -> !skipsCaller || client != call.localCaller);
+        for (int i = 2; i < call.size(); i += 2) {
+            if (!call.hasAfter(i)) {
                 throw RedisException.syntax();
             }
-            filters.put(request.word(i), filter(request, i));
+            filters.put(call.word(i), filter(call, i));
         }
         return filters.values().stream().reduce(Predicate::and).orElseThrow();
     }
 
-    private static Predicate<Client> filter(Request request, int position) {
-        String value = request.text(position + 1);
-        return switch (request.word(position)) {
-            case "ID" -> client -> client.id == request.integer(position + 1);
+    private static Predicate<Client> filter(Call call, int position) {
+        String value = call.text(position + 1);
+        return switch (call.word(position)) {
+            case "ID" -> {
+                long id = call.integer(position + 1);
+                yield client -> client.id == id;
+            }
             case "ADDR" -> client -> client.address.equals(value);
             case "LADDR" -> client -> client.localAddress.equals(value);
             case "USER" -> client -> userOf(client).equals(value);
-            case "TYPE" -> client -> value.equalsIgnoreCase(client.subscriptionCount() > 0 ? "pubsub" : "normal");
-            case "MAXAGE" -> connectedForAtLeast(request, position + 1);
-            case "SKIPME" -> client -> value.equalsIgnoreCase("no") || client != request.client;
+            case "TYPE" -> ofType(call, position + 1);
+            case "MAXAGE" -> connectedForAtLeast(call, position + 1);
+            case "SKIPME" -> client -> value.equalsIgnoreCase("no") || client != call.localCaller;
             default -> throw RedisException.syntax();
         };
     }
 
-    private static Predicate<Client> connectedForAtLeast(Request request, int position) {
-        long seconds = Numbers.read(request.bytes(position))
+    private static Predicate<Client> ofType(Call call, int position) {
+        return switch (call.word(position)) {
+            case "NORMAL" -> client -> client.subscriptionCount() == 0;
+            case "PUBSUB" -> client -> client.subscriptionCount() > 0;
+            // Replication does not use the Redis port.
+            case "MASTER", "REPLICA", "SLAVE" -> client -> false;
+            default -> throw new RedisException("ERR Unknown client type '" + call.text(position) + "'");
+        };
+    }
+
+    private static Predicate<Client> connectedForAtLeast(Call call, int position) {
+        long seconds = Numbers.read(call.bytes(position))
                 .orElseThrow(() -> new RedisException("ERR maxage is not an integer or out of range"));
         if (seconds <= 0) {
             throw new RedisException("ERR maxage should be greater than 0");
@@ -172,19 +212,19 @@ final class ClientCommands {
     }
 
     /** UNBLOCK id [TIMEOUT | ERROR]. */
-    private static Plan unblock(Request request) {
-        if (request.size() < 3 || request.size() > 4) {
-            throw request.wrongSubcommandArity();
+    private static RedisReply unblock(Call call) {
+        if (call.size() < 3 || call.size() > 4) {
+            throw call.wrongSubcommandArity();
         }
         Reply reply =
-                switch (request.size() == 4 ? request.word(3) : "TIMEOUT") {
+                switch (call.size() == 4 ? call.word(3) : "TIMEOUT") {
                     case "TIMEOUT" -> Reply.NIL_ARRAY;
                     case "ERROR" -> Reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
                     default -> throw new RedisException("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
                 };
-        long id = request.integer(2);
-        var target = all(request).filter(client -> client.id == id).findAny();
-        return Reply.integer(target.isPresent() && Waiter.unblock(target.get(), reply) ? 1 : 0);
+        long id = call.integer(2);
+        var target = all(call).filter(client -> client.id == id).findAny();
+        return Replies.flag(target.isPresent() && Waiter.unblock(target.get(), reply));
     }
 
     private static Reply text(String lines) {
@@ -197,8 +237,8 @@ final class ClientCommands {
     }
 
     /** Client libraries parse the sizes of Redis's buffers, so they are present, but 0. */
-    private static String line(Request request, Client client) {
-        String flags = (request.services.monitors().contains(client) ? "O" : "")
+    private static String line(Services services, Client client) {
+        String flags = (services.monitors().contains(client) ? "O" : "")
                 + (client.subscriptionCount() > 0 ? "P" : "")
                 + (client.isInTransaction() ? "x" : "")
                 + (client.blockedBy() != null ? "b" : "")

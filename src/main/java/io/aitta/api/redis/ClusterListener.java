@@ -2,6 +2,9 @@ package io.aitta.api.redis;
 
 import io.aitta.api.Broadcaster;
 import io.aitta.proto.record.v1.Broadcast;
+import io.aitta.proto.record.v1.RedisQuery;
+import io.aitta.proto.v1.RedisReply;
+import java.util.Optional;
 
 /** Passes broadcasts and changes of the topology to the subscribers of this node. */
 record ClusterListener(Services services) implements Broadcaster.Listener {
@@ -23,8 +26,13 @@ record ClusterListener(Services services) implements Broadcaster.Listener {
                 services.subscriptions()
                         .toChannel(table, message.getCountSubscribers())
                         .size();
-            case COMMITTED, DELIVERED, SUBSCRIBERS, KIND_NOT_SET -> 0;
+            case COMMITTED, DELIVERED, SUBSCRIBERS, QUERY, KIND_NOT_SET -> 0;
         };
+    }
+
+    @Override
+    public Optional<RedisReply> respond(RedisQuery query) {
+        return RedisQueries.respondToPeer(services, query);
     }
 
     /** Redis clients assume that they have missed nothing as long as their connection is open. */

@@ -104,7 +104,14 @@ final class CommandDispatcher {
     boolean isAlone(Request request) {
         return request.client.isInTransaction() && !isSelect(request)
                 ? request.command.name().equals("exec") && request.client.hasQueuedOptions()
-                : request.command.alone();
+                : request.command.alone() || isClientKill(request);
+    }
+
+    /** Its audit entry names the caller when all nodes have responded, so no AUTH or RESET may run meanwhile. */
+    private static boolean isClientKill(Request request) {
+        return request.command.name().equals("client")
+                && request.size() > 1
+                && request.word(1).equals("KILL");
     }
 
     private static boolean isSelect(Request request) {

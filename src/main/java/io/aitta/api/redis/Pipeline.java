@@ -196,6 +196,9 @@ final class Pipeline {
             await(run, async.work());
         } else if (plan instanceof Waiter waiter) {
             leave(run);
+            if (waiter.request.command.right() == Command.Right.WRITE) {
+                client.beginWrite();
+            }
             await(run, () -> waiter.block(run));
         }
     }
@@ -210,6 +213,9 @@ final class Pipeline {
         }
         for (Step step : plan.steps()) {
             step.run = run;
+            if (!step.isRead()) {
+                client.beginWrite();
+            }
             window.readsStarted(step.isRead() ? 1 : 0);
             queues.computeIfAbsent(step.partition, id -> new PartitionQueue()).add(step, isContinued);
             ready.add(step.partition);

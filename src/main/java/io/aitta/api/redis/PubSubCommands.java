@@ -1,12 +1,16 @@
 package io.aitta.api.redis;
 
+import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.redis.RedisQueries.Call;
 import io.aitta.api.redis.Subscription.Kind;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Publications;
+import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.Broadcast;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Subscriber;
+import io.aitta.proto.v1.RedisReply;
 import io.aitta.security.AccessDenied;
 import io.aitta.security.Role;
 import java.util.ArrayList;
@@ -66,7 +70,7 @@ final class PubSubCommands {
     }
 
     /** Which tables the client may read now, among them the numbered databases that do not exist yet. */
-    private static Subscriber readerOf(Request request) {
+    static Subscriber readerOf(Request request) {
         var reader = Subscriber.newBuilder();
         try {
             request.client.caller.requireEverywhere(Role.READ_ONLY);
@@ -111,45 +115,78 @@ final class PubSubCommands {
 
     static Plan pubsub(Request request) {
         return switch (request.word(1)) {
-            case "CHANNELS" -> channels(request, Kind.CHANNEL);
-            case "SHARDCHANNELS" -> channels(request, Kind.SHARD);
+            case "CHANNELS", "SHARDCHANNELS" -> channels(request);
             case "NUMSUB" -> countSubscribers(request, false);
             case "SHARDNUMSUB" -> countSubscribers(request, true);
             case "NUMPAT" -> {
                 ServerCommands.requireSize(request, 2);
-                yield Reply.integer(request.services
-                        .subscriptions()
-                        .names(Kind.PATTERN, request.client)
-                        .count());
+                yield RedisQueries.plan(
+                        request,
+                        responses -> Reply.integer(distinctNames(responses).count()));
             }
             default -> throw request.unknownSubcommand();
         };
     }
 
-    private static Plan channels(Request request, Kind kind) {
+    private static Plan channels(Request request) {
         if (request.size() > 3) {
             throw request.wrongSubcommandArity();
         }
         var pattern = request.size() == 3 ? new Glob(request.raw(2)) : Glob.ALL;
-        return Reply.lazy(() -> Reply.bulks(request.services
+        return RedisQueries.plan(
+                request,
+                responses -> Reply.lazy(() -> Reply.bulks(distinctNames(responses)
+                        .filter(name -> pattern.matches(name.toByteArray()))
+                        .toList())));
+    }
+
+    private static Stream<ByteString> distinctNames(List<RedisReply> responses) {
+        return responses.stream()
+                .flatMap(names -> names.getElementsList().stream())
+                .map(RedisReply::getText)
+                .distinct();
+    }
+
+    /**
+     * The names of this node's subscriptions, for CHANNELS, SHARDCHANNELS or NUMPAT. Only the literal prefix of a
+     * pattern is compared here, because a slow pattern would delay the messages of all nodes.
+     */
+    static RedisReply respond(Call call) {
+        var kind =
+                switch (call.word(1)) {
+                    case "CHANNELS" -> Kind.CHANNEL;
+                    case "SHARDCHANNELS" -> Kind.SHARD;
+                    case "NUMPAT" -> Kind.PATTERN;
+                    default -> throw call.unknownSubcommand();
+                };
+        var pattern = call.size() == 3 ? new Glob(call.bytes(2).toByteArray()) : Glob.ALL;
+        var prefix = ByteString.copyFrom(pattern.prefix());
+        return Replies.bulks(call.services
                 .subscriptions()
-                .names(kind, request.client)
-                .filter(name -> pattern.matches(name.toByteArray()))
-                .toList()));
+                .names(kind, call::callerMayRead)
+                .filter(name -> name.startsWith(prefix))
+                .toList());
     }
 
     private static Plan countSubscribers(Request request, boolean sharded) {
         var query = Broadcast.newBuilder().setTable(request.client.table);
         request.from(2).forEach(Publications::channel);
+        boolean isPerNode = RedisQueries.isPerNode(request);
         request.services.node().broadcaster().requireCapacity();
         return new Plan.Async(() -> {
             var elements = new ArrayList<CompletableFuture<Reply>>();
             for (var name : request.from(2)) {
                 var channel = Publication.newBuilder().setChannel(name).setSharded(sharded);
                 elements.add(CompletableFuture.completedFuture(Reply.bulk(name)));
-                elements.add(send(request, query.setCountSubscribers(channel)));
+                query.setCountSubscribers(channel);
+                elements.add(isPerNode ? countHere(request, query) : send(request, query));
             }
             return Reply.arrayWhenDone(elements);
         });
+    }
+
+    private static CompletableFuture<Reply> countHere(Request request, Broadcast.Builder query) {
+        var subscriptions = request.services.subscriptions().toChannel(query.getTable(), query.getCountSubscribers());
+        return CompletableFuture.completedFuture(Reply.integer(subscriptions.size()));
     }
 }

@@ -38,15 +38,13 @@ final class ServerCommands {
     // ---- COMMAND ----------------------------------------------------------------------------------------------------
 
     static Plan command(Request request, CommandTable commands) {
-        if (request.size() == 1) {
+        if (request.size() == 1 || request.size() == 2 && request.word(1).equals("INFO")) {
             return Reply.lazy(() -> Reply.array(
                     commands.all().stream().map(ServerCommands::described).toList()));
         }
         return switch (request.word(1)) {
             case "COUNT" -> Reply.integer(commands.all().size());
-            case "LIST" ->
-                Reply.lazy(() ->
-                        Reply.of(commands.all().stream().map(Command::name).toList()));
+            case "LIST" -> names(request, commands);
             case "INFO" ->
                 Reply.array(request.from(2).stream()
                         .map(name -> commands.find(name.toStringUtf8().toLowerCase(Locale.ROOT))
@@ -58,6 +56,14 @@ final class ServerCommands {
             case "DOCS" -> Reply.of(Map.of());
             default -> throw request.unknownSubcommand();
         };
+    }
+
+    private static Plan names(Request request, CommandTable commands) {
+        if (request.size() > 2) {
+            throw new RedisException("ERR COMMAND LIST has no filters here; call it without arguments");
+        }
+        return Reply.lazy(
+                () -> Reply.of(commands.all().stream().map(Command::name).toList()));
     }
 
     private static Plan keysOf(Request request, CommandTable commands) {
@@ -200,6 +206,10 @@ final class ServerCommands {
         var services = request.services;
         String table = Databases.settingsTableOf(services.routing().now(), request.client.table);
         services.permissions().requireAdmin(request, table);
+        if (flags.contains("n") || flags.contains("m")) {
+            throw setFailed(
+                    KeyspaceEvents.SETTING, "the events 'new' (n) and 'keymiss' (m) are not supported; leave them out");
+        }
         var alter = AlterTableRequest.newBuilder()
                 .setName(table)
                 .setOptions(TableOptions.newBuilder().setKeyspaceEvents(flags))
@@ -222,7 +232,7 @@ final class ServerCommands {
 
     /**
      * Returns the number of replicas, besides the primary, that are guaranteed to have the client's writes. Every
-     * acknowledged write is on a majority, so there is nothing to wait for.
+     * acknowledged write is on a majority, so only a client that asks for more has to wait.
      */
     static Plan waitForReplicas(Request request) {
         return waitForReplicas(request, 1, Reply::integer);
@@ -240,8 +250,9 @@ final class ServerCommands {
 
     /** @param position that of the number of replicas, which the timeout follows */
     private static Plan waitForReplicas(Request request, int position, LongFunction<Reply> toReply) {
-        request.integer(position);
-        if (request.integer(position + 1) < 0) {
+        long wanted = request.integer(position);
+        long timeoutMillis = request.integer(position + 1);
+        if (timeoutMillis < 0) {
             throw new RedisException("ERR timeout is negative");
         }
         int voters = request.services.node().topology().current().getPartitionsList().stream()
@@ -251,7 +262,7 @@ final class ServerCommands {
                         .count())
                 .min()
                 .orElse(1);
-        return toReply.apply(voters / 2);
+        return WaitCommand.plan(request, wanted, timeoutMillis, voters / 2, toReply);
     }
 
     /** Every acknowledged write is on disk, so the last save is always now. */

@@ -154,10 +154,9 @@ final class Subscriptions {
     }
 
     /** The channels or patterns with a subscriber whose table the viewer may read. */
-    Stream<ByteString> names(Kind kind, Client viewer) {
+    Stream<ByteString> names(Kind kind, Predicate<String> viewerMayRead) {
         return byName.get(kind).entrySet().stream()
-                .filter(named ->
-                        named.getValue().stream().anyMatch(other -> viewer.may(Role.READ_ONLY, other.client.table)))
+                .filter(named -> named.getValue().stream().anyMatch(other -> viewerMayRead.test(other.client.table)))
                 .map(Map.Entry::getKey);
     }
 

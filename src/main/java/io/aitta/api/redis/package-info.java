@@ -22,6 +22,9 @@
  * waiting ({@code SubscriberCounts}). Keyspace notifications read the binlog as watches do ({@code PartitionFeed}); a
  * gap disconnects the subscribers.
  *
+ * <p><b>Commands about all nodes</b>, such as {@code CLIENT LIST} and {@code PUBSUB CHANNELS}, are broadcast too, and
+ * each node's acknowledgement carries its response ({@code RedisQueries}). {@code WaitCommand} polls the replicas that way.
+ *
  * <p><b>Client-side caching.</b> {@code Tracking} follows tables at their primaries ({@code TableFeed}), and invalidates
  * everything when it cannot show for 2 s that it is current.
  *

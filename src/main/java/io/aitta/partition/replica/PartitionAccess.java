@@ -205,6 +205,11 @@ public interface PartitionAccess {
         return nowMillis() * 1_000;
     }
 
+    /** The log index that this node's replica of a partition has applied; -1 if the node has no such replica. */
+    default long localAppliedIndex(PartitionId partition) {
+        return -1;
+    }
+
     /**
      * Applies writes to one table, each by itself and at most once. The writes to a slot take effect in the order of the
      * calls, across failovers, primary transfers and splits. They are sent again until their deadline if necessary.

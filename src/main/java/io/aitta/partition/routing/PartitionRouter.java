@@ -138,6 +138,12 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     @Override
+    public long localAppliedIndex(PartitionId partition) {
+        var local = replicas.get(partition);
+        return local == null ? -1 : local.appliedIndex();
+    }
+
+    @Override
     public void write(
             List<Write> writes,
             Acknowledgement acknowledgement,

@@ -287,14 +287,24 @@ public final class KeySpace {
     public void put(ByteString key, ByteString value, long expiresAtMillis, String event) {
         var change =
                 change(Change.Kind.SET, key).setEvent(event).setValue(value).setExpiresAtMillis(expiresAtMillis);
-        if (mayHoldCollections || expiresAtMillis != 0) {
-            row(key).ifPresent(old -> dropFields(old, replaceExpiry(old, change)));
+        if (mayHoldCollections || expiresAtMillis != 0 || key.equals(cachedKey)) {
+            row(key).ifPresent(old -> overwrite(old, change));
         }
         if (value.size() > Chunks.MAX_UNCHUNKED) {
             change.setFieldCount(Chunks.count(value.size()));
             mayHoldCollections = true;
         }
         add(change);
+    }
+
+    /** The sweeper will not find an expired value that is overwritten, so the expiry is logged here, for its event. */
+    private void overwrite(StoredValue old, Change.Builder change) {
+        replaceExpiry(old, change);
+        if (isExpired(old)) {
+            add(dropFields(old, expired(change.getKey(), old)));
+        } else {
+            dropFields(old, change);
+        }
     }
 
     /** Completes and logs a change of {@link Elements}. */

@@ -78,7 +78,7 @@ class CollectionsTest {
     @ParameterizedTest
     @CsvSource({"s,m#", "z,# m#"})
     void aScanReturnsEveryMemberThatStaysWhileOthersAreRemoved(String type, String template) {
-        fill(type + "add k", template, 300);
+        fill(type + "add k", template, 600);
         var seen = new HashSet<Object>();
         Object cursor = "0";
         int pages = 0;
@@ -88,8 +88,8 @@ class CollectionsTest {
             seen.addAll((List<?>) page.get(1));
             redis.call(type + "rem k m" + 8 * pages++);
         } while (!cursor.equals("0"));
-        assertThat(pages).isBetween(25, 31);
-        assertThat(IntStream.range(0, 300).filter(i -> i % 8 != 0)).allMatch(i -> seen.contains("m" + i));
+        assertThat(pages).isBetween(50, 61);
+        assertThat(IntStream.range(0, 600).filter(i -> i % 8 != 0)).allMatch(i -> seen.contains("m" + i));
     }
 
     @ParameterizedTest

@@ -171,6 +171,10 @@ final class RedisModel {
     }
 
     private boolean expire(ByteString key, long expires) {
+        if (expires != 0 && expires <= state.now && state.current(key).isPresent()) {
+            delete(key, Replies.OK);
+            return true;
+        }
         boolean changes = state.expire(key, expires, version);
         state.revision = changes ? version : state.revision;
         return changes;

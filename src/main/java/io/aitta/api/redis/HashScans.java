@@ -13,6 +13,9 @@ final class HashScans {
     private static final long DEFAULT_PAGE = 10;
     private static final int LARGEST_PAGE = 10_000;
 
+    /** Redis returns a hash of up to this many fields in one page, whatever the COUNT, and programs rely on that. */
+    private static final int SMALL_HASH = 512;
+
     private HashScans() {}
 
     private static CommandPlanner read(Request request, boolean withValues) {
@@ -39,12 +42,19 @@ final class HashScans {
 
     private static Plan.Keyed scan(Request request, ScanOptions options, String scope, Cursors.Position from) {
         int count = (int) Math.min(options.count(DEFAULT_PAGE), LARGEST_PAGE);
-        return new Plan.Keyed(List.of(read(request, !options.namesOnly()).page(from.after(), count)), replies -> {
+        int toRead = from.after() == null ? Math.max(count, SMALL_HASH) : count;
+        return new Plan.Keyed(List.of(read(request, !options.namesOnly()).page(from.after(), toRead)), replies -> {
             var page = replies.get(0);
-            long next = page.hasNext() ? request.services.cursors().keep(scope, from.movedTo(0, page.getNext())) : 0;
-            var found = new ArrayList<ByteString>();
             var texts = Lists.transform(page.getElementsList(), RedisReply::getText);
-            for (var field : Lists.partition(texts, options.namesOnly() ? 1 : 2)) {
+            var fields = Lists.partition(texts, options.namesOnly() ? 1 : 2);
+            long next = 0;
+            if (page.hasNext()) {
+                fields = fields.subList(0, Math.min(count, fields.size()));
+                var lastName = fields.get(fields.size() - 1).get(0);
+                next = request.services.cursors().keep(scope, from.movedTo(0, lastName));
+            }
+            var found = new ArrayList<ByteString>();
+            for (var field : fields) {
                 if (options.matches(field.get(0))) {
                     found.addAll(field);
                 }

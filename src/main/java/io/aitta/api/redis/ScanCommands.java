@@ -9,6 +9,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.ValueTypes;
 import io.aitta.kv.redis.Glob;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.ScanOptions;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
@@ -21,6 +22,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** Commands on all keys of a table. */
@@ -30,8 +32,8 @@ final class ScanCommands {
     private static final int PAGE_BYTES = 512 << 10;
     /** The maximum number of pages that one SCAN reads. Its reply may therefore have a cursor but no keys. */
     private static final int MAX_PAGES = 64;
-    /** The number of keys that RANDOMKEY reads and chooses from. */
-    private static final int RANDOM_ROWS = 64;
+    /** The minimum number of keys that RANDOMKEY chooses from, unless the table has fewer. */
+    private static final int RANDOM_ROWS = 256;
 
     private static final int KEY_OVERHEAD_BYTES = 56;
 
@@ -102,37 +104,91 @@ final class ScanCommands {
                         .orElse(true);
     }
 
-    static Plan keys(Request request) {
-        var pattern = new Glob(request.raw(1));
-        var walk = candidates(request, pattern, Position.START);
-        var found = new ArrayList<ByteString>();
-        var bytes = new AtomicLong();
-        return new Plan.Async(() -> repeatWhile(() -> !walk.hasEnded(), () -> read(request, walk, MAX_ROWS)
-                        .thenAccept(rows -> {
-                            for (Row row : rows) {
-                                if (pattern.isAll() || pattern.matches(row.key().toByteArray())) {
-                                    collect(request, row.key(), found);
-                                    bytes.addAndGet(row.key().size());
-                                }
-                            }
-                            request.requireReplyFits(bytes.get());
-                        }))
-                .thenApply(done -> Reply.bulks(found)));
+    /** Visits all keys of a span, from one snapshot of each partition. The visitor gets a page at a time. */
+    private static CompletableFuture<Void> visitAll(
+            Request request, ReadLevel level, KeySpan span, Consumer<List<Row>> visitor) {
+        var walk = TableScan.ofKeysInSnapshots(reader(request, level), span);
+        return repeatWhile(() -> !walk.hasEnded(), () -> read(request, walk, MAX_ROWS)
+                        .thenAccept(visitor))
+                .whenComplete((done, failure) -> walk.releaseSnapshots());
     }
 
-    /** Picks one of the first keys from a random bucket on, or else from the start. The distribution is not uniform. */
+    static Plan keys(Request request) {
+        var pattern = new Glob(request.raw(1));
+        var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
+        var found = new ArrayList<ByteString>();
+        var bytes = new AtomicLong();
+        Consumer<List<Row>> visitor = rows -> {
+            for (Row row : rows) {
+                if (pattern.isAll() || pattern.matches(row.key().toByteArray())) {
+                    collect(request, row.key(), found);
+                    bytes.addAndGet(row.key().size());
+                }
+            }
+            request.requireReplyFits(bytes.get());
+        };
+        return new Plan.Async(
+                () -> visitAll(request, request.client.readLevel, span, visitor).thenApply(done -> Reply.bulks(found)));
+    }
+
     static Plan randomKey(Request request) {
-        var rest = candidates(
-                request, Glob.ALL, new Position(ThreadLocalRandom.current().nextInt(KeyHash.BUCKETS), null, 0));
-        var all = candidates(request, Glob.ALL, Position.START);
-        var found = new ArrayList<Row>();
-        return new Plan.Async(() -> repeatWhile(() -> found.isEmpty() && !all.hasEnded(), () -> read(
-                                request, rest.hasEnded() ? all : rest, RANDOM_ROWS)
-                        .thenAccept(found::addAll))
-                .thenApply(done -> found.isEmpty()
-                        ? Reply.NIL
-                        : Reply.bulk(found.get(ThreadLocalRandom.current().nextInt(found.size()))
-                                .key())));
+        var sample = new KeySample(request);
+        return new Plan.Async(() -> repeatWhile(() -> !sample.isComplete, sample::readPage)
+                .thenApply(done -> sample.chosen == null ? Reply.NIL : Reply.bulk(sample.chosen)));
+    }
+
+    /**
+     * Chooses a key by reservoir sampling, from whole buckets: from a random bucket on, wrapping around, until there
+     * are {@link #RANDOM_ROWS} candidates. A part of a bucket would not do, because a bucket is ordered by key, so its
+     * last keys would never be chosen.
+     */
+    private static final class KeySample {
+        private final Request request;
+        private final long deadlineNanos;
+        private final int firstBucket = ThreadLocalRandom.current().nextInt(KeyHash.BUCKETS);
+        private TableScan walk;
+        private boolean hasWrapped;
+        private int lastBucket = -1;
+        private long candidates;
+        boolean isComplete;
+
+        /** Null while there is no candidate. */
+        ByteString chosen;
+
+        KeySample(Request request) {
+            this.request = request;
+            deadlineNanos = request.services.deadline();
+            walk = candidates(request, Glob.ALL, new Position(firstBucket, null, 0));
+        }
+
+        CompletionStage<Void> readPage() {
+            requireTime(deadlineNanos, "RANDOMKEY reads 1/256 of them; keep the candidates in a set, for SRANDMEMBER");
+            return read(request, walk, (int) Math.min(MAX_ROWS, RANDOM_ROWS + candidates))
+                    .thenAccept(this::add);
+        }
+
+        private void add(List<Row> rows) {
+            for (Row row : rows) {
+                int bucket = KeyHash.bucketOf(row.key().toByteArray());
+                if (hasWrapped && bucket >= firstBucket || bucket != lastBucket && candidates >= RANDOM_ROWS) {
+                    isComplete = true;
+                    return;
+                }
+                lastBucket = bucket;
+                chosen = ThreadLocalRandom.current().nextLong(++candidates) == 0 ? row.key() : chosen;
+            }
+            if (walk.hasEnded()) {
+                isComplete = hasWrapped;
+                hasWrapped = true;
+                walk = candidates(request, Glob.ALL, Position.START);
+            }
+        }
+    }
+
+    private static void requireTime(long deadlineNanos, String advice) {
+        if (System.nanoTime() - deadlineNanos > 0) {
+            throw RedisException.limit("the table has too many keys to finish within the request deadline: " + advice);
+        }
     }
 
     /** Runs asynchronous steps sequentially. Steps that complete synchronously do not grow the stack. */
@@ -166,9 +222,23 @@ final class ScanCommands {
         }
     }
 
+    /** DBSIZE. A partition counts only its first keys by itself, so a larger table is scanned. */
     static Plan size(Request request) {
-        return new Plan.Async(() -> count(request, ReadLevel.STRONG, request.services.deadline())
-                .thenApply(total -> Reply.integer(total.keys())));
+        long deadlineNanos = request.services.deadline();
+        return new Plan.Async(() -> count(request, ReadLevel.STRONG, deadlineNanos)
+                .thenCompose(total -> total.exact()
+                        ? CompletableFuture.completedFuture(total.keys())
+                        : countExactly(request, deadlineNanos))
+                .thenApply(Reply::integer));
+    }
+
+    private static CompletableFuture<Long> countExactly(Request request, long deadlineNanos) {
+        var keys = new AtomicLong();
+        return visitAll(request, ReadLevel.STRONG, KeySpan.ALL, rows -> {
+                    requireTime(deadlineNanos, "DBSIZE counts them all; INFO keyspace has an estimate");
+                    keys.addAndGet(rows.size());
+                })
+                .thenApply(done -> keys.get());
     }
 
     /** Counts the keys of the client's table. For large partitions the count is an estimate. */

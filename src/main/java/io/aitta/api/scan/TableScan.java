@@ -51,14 +51,26 @@ public final class TableScan {
      * @param after a key of the bucket; null to start at its beginning
      */
     public static TableScan ofKeys(SlotReader reader, KeySpan span, int bucket, ByteString after) {
+        var scan = keysFrom(reader, span, bucket, after);
+        scan.releaseSnapshots();
+        return scan;
+    }
+
+    /**
+     * A scan without values that reads each partition from one snapshot. Call {@link #releaseSnapshots} if the scan is
+     * abandoned before its end.
+     */
+    public static TableScan ofKeysInSnapshots(SlotReader reader, KeySpan span) {
+        return keysFrom(reader, span, 0, null);
+    }
+
+    private static TableScan keysFrom(SlotReader reader, KeySpan span, int bucket, ByteString after) {
         var range = new ResolvedRange(span, null, span.slots(), 0);
         var from = range.slots()
                 .intersection(SlotRange.ofBuckets(bucket, KeyHash.BUCKETS - 1))
                 .map(slots -> Cursor.at(slots, after));
         var options = ScanRequest.newBuilder().setKeysOnly(true).build();
-        var scan = new TableScan(reader, range, options, from.orElse(null), Reservation.NONE);
-        scan.releaseSnapshots();
-        return scan;
+        return new TableScan(reader, range, options, from.orElse(null), Reservation.NONE);
     }
 
     public boolean hasEnded() {
@@ -148,7 +160,7 @@ public final class TableScan {
     }
 
     /** Releases the snapshot, and that of each read that completes later. */
-    synchronized void releaseSnapshots() {
+    public synchronized void releaseSnapshots() {
         releasesSnapshots = true;
         moveTo(cursor);
     }

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 final class ElementScan {
     private static final long DEFAULT_COUNT = 10;
 
-    /** Like Redis, a scan returns a collection of up to this size in one page. */
+    /** Like Redis, a scan returns a sorted set of up to this size in one page. */
     private static final long SMALL = 128;
 
     private final Invocation call;
@@ -59,15 +59,17 @@ final class ElementScan {
     private RedisReply set(KeySpace keys) throws Rejected {
         var set = SetCommands.open(call, keys, 1);
         long remaining = cursor == 0 ? set.size() : Math.min(cursor, set.size());
-        set.visitBelow(remaining, member -> add(keys, member) && !isFull(set.size()));
+        boolean isSmall = set.size() <= SetCommands.MAX_ORDERED_INTEGERS;
+        set.visitBelow(remaining, member -> add(keys, member) && !isFull(isSmall));
         Collections.reverse(found);
-        return reply(remaining - visited);
+        return ScanOptions.reply(
+                remaining - visited, isSmall ? SetCommands.inNumericOrder(found).orElse(found) : found);
     }
 
     private RedisReply sortedSet(KeySpace keys) throws Rejected {
         var set = SortedSetCommands.open(call, keys, 1);
         if (cursor == 0 && set.size() <= SMALL) {
-            set.visit(SortedSetValue.ALL, entry -> add(keys, entry) && !isFull(set.size()));
+            set.visit(SortedSetValue.ALL, entry -> add(keys, entry) && !isFull(true));
             if (visited == set.size()) {
                 return reply(0);
             }
@@ -80,7 +82,7 @@ final class ElementScan {
             // A cursor cannot point between members with the same hash.
             long previous = hash[0];
             hash[0] = entry.hash();
-            return (hash[0] == previous || !isFull(set.size())) && add(keys, entry);
+            return (hash[0] == previous || !isFull(set.size() <= SMALL)) && add(keys, entry);
         });
         return reply(hasMore ? hash[0] : 0);
     }
@@ -99,8 +101,8 @@ final class ElementScan {
         return true;
     }
 
-    private boolean isFull(long size) {
-        return visitedBytes >= SizeLimits.FIELDS_READ || size > SMALL && visited >= options.count(DEFAULT_COUNT);
+    private boolean isFull(boolean isSmall) {
+        return visitedBytes >= SizeLimits.FIELDS_READ || !isSmall && visited >= options.count(DEFAULT_COUNT);
     }
 
     private RedisReply reply(long next) {

@@ -106,9 +106,24 @@ final class KeyCommands {
             if (current.isEmpty() || !allows(options, current.get().getExpiresAtMillis(), newMillis)) {
                 return Replies.flag(false);
             }
-            keys.expire(call.bytes(1), newMillis, call.isWatchStrict());
+            expireOrDelete(keys, call.bytes(1), newMillis, call.isWatchStrict());
             return Replies.flag(true);
         };
+    }
+
+    /**
+     * Changes the expiry time of a key that exists. As in Redis, a time in the past causes the event {@code del}, and not
+     * {@code expired}: programs cancel a timer that way.
+     *
+     * @param millis in Unix milliseconds; 0 for never
+     * @param alwaysWrites whether to write even if the key has this expiry time already
+     */
+    static void expireOrDelete(KeySpace keys, ByteString key, long millis, boolean alwaysWrites) {
+        if (millis != 0 && millis <= keys.nowMillis()) {
+            keys.delete(key);
+        } else {
+            keys.expire(key, millis, alwaysWrites);
+        }
     }
 
     /** Whether the options NX, XX, GT and LT allow a change of an expiry time. */

@@ -2,8 +2,11 @@ package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeySpan;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.v1.RedisReply;
@@ -127,7 +130,8 @@ final class ScriptCall {
         if (name.equals("keys") || name.equals("scan")) {
             var scan = new ScriptScan(
                     keys, call.table().getSharded() ? this::isInDeclaredSlot : key -> true, checkLimits, maxBytes());
-            return name.equals("keys") ? scan.all(requireArity(arguments, 2)) : scan.page(requireArity(arguments, -2));
+            requireOneSlot(name, requireArity(arguments, name.equals("keys") ? 2 : -2));
+            return name.equals("keys") ? scan.all(arguments) : scan.page(arguments);
         }
         var definition = DataCommands.find(command);
         if (definition == null) {
@@ -156,6 +160,23 @@ final class ScriptCall {
                     .orElse(null);
         }
         return DataCommands.runNested(command, call.table(), keys);
+    }
+
+    /** In a sharded table a script sees one slot, so a KEYS or SCAN that could match other keys would be incomplete. */
+    private void requireOneSlot(String name, Arguments scan) {
+        if (!call.table().getSharded()
+                || !Feature.COMPLETE_SCRIPT_SCANS.isEnabledAt(call.table().getClusterVersion())) {
+            return;
+        }
+        var pattern = name.equals("keys")
+                ? new Glob(scan.bytes(1).toByteArray())
+                : ScanOptions.read(scan, 2, false).pattern().orElse(Glob.ALL);
+        var slots = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix())).slots();
+        if (keyCount == 0 || !slots.equals(SlotRange.ofKey(call.bytes(FIRST_KEY).toByteArray()))) {
+            throw RedisException.limit(
+                    "in a sharded table, '" + name + "' in a script needs a pattern with the hash tag"
+                            + " of the declared keys before any wildcard, such as {user:1}*; scan other keys outside the script");
+        }
     }
 
     private boolean isInDeclaredSlot(ByteString key) {

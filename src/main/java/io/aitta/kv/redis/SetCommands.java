@@ -5,6 +5,7 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SET;
 
+import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Elements;
 import io.aitta.kv.KeySpace;
@@ -15,6 +16,9 @@ import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
@@ -26,6 +30,9 @@ final class SetCommands {
         DIFFERENCE,
         UNION
     }
+
+    /** Redis keeps a set of up to this many integers in numeric order, and scans it in one page. */
+    static final int MAX_ORDERED_INTEGERS = 512;
 
     private SetCommands() {}
 
@@ -150,8 +157,35 @@ final class SetCommands {
             var members = new Aggregate(call, Replies.set());
             operands.visitCandidates(
                     ByteString.EMPTY, member -> !operands.accepts(member) || members.add(Replies.bulk(member)));
-            return members.build();
+            return inRedisOrder(members.build());
         };
+    }
+
+    private static RedisReply inRedisOrder(RedisReply members) {
+        var texts = Lists.transform(members.getElementsList(), RedisReply::getText);
+        return inNumericOrder(texts)
+                .map(sorted -> Replies.set()
+                        .addAllElements(Lists.transform(sorted, Replies::bulk))
+                        .build())
+                .orElse(members);
+    }
+
+    /** Sorts the members of a small set of integers; empty for any other set. */
+    static Optional<List<ByteString>> inNumericOrder(List<ByteString> members) {
+        if (members.size() > MAX_ORDERED_INTEGERS) {
+            return Optional.empty();
+        }
+        var sorted = new TreeMap<Long, ByteString>();
+        for (var member : members) {
+            // Most sets hold no numbers, and the first byte shows that without the cost of a failed parse.
+            boolean mayBeNumber = !member.isEmpty() && (member.byteAt(0) == '-' || Character.isDigit(member.byteAt(0)));
+            var number = mayBeNumber ? Numbers.read(member) : OptionalLong.empty();
+            if (number.isEmpty()) {
+                return Optional.empty();
+            }
+            sorted.put(number.getAsLong(), member);
+        }
+        return Optional.of(List.copyOf(sorted.values()));
     }
 
     /** Merges the sets in passes, so that few members are objects at a time. */
@@ -165,7 +199,7 @@ final class SetCommands {
                 pass.members.forEach(member -> members.add(Replies.bulk(member)));
                 from = pass.next;
             }
-            return members.build();
+            return inRedisOrder(members.build());
         };
     }
 

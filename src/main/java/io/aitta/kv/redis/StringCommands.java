@@ -181,7 +181,8 @@ final class StringCommands {
                 return previous;
             }
             if (keepsExpiry) {
-                keys.put(key, value, keys.keptExpiry(key, 0));
+                // Without a name, a change with an expiry time would also cause the event "expire".
+                keys.put(key, value, keys.keptExpiry(key, 0), "set");
             } else {
                 keys.put(key, value, expiresAtMillis != 0 ? expiresAtMillis : defaultExpiry(call, keys));
             }
@@ -405,7 +406,9 @@ final class StringCommands {
         requireNone(call.size() != (persists ? 3 : 4));
         return keys -> {
             var value = Strings.get(keys, call.bytes(1));
-            keys.expire(call.bytes(1), expiresAtMillis, !persists && call.isWatchStrict());
+            if (value.isPresent()) {
+                KeyCommands.expireOrDelete(keys, call.bytes(1), expiresAtMillis, !persists && call.isWatchStrict());
+            }
             return Replies.bulkOrNil(value);
         };
     }

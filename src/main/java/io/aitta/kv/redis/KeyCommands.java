@@ -116,13 +116,13 @@ final class KeyCommands {
      * {@code expired}: programs cancel a timer that way.
      *
      * @param millis in Unix milliseconds; 0 for never
-     * @param alwaysWrites whether to write even if the key has this expiry time already
+     * @param writesSameTime whether to write even if the key has this expiry time already
      */
-    static void expireOrDelete(KeySpace keys, ByteString key, long millis, boolean alwaysWrites) {
+    static void expireOrDelete(KeySpace keys, ByteString key, long millis, boolean writesSameTime) {
         if (millis != 0 && millis <= keys.nowMillis()) {
             keys.delete(key);
         } else {
-            keys.expire(key, millis, alwaysWrites);
+            keys.expire(key, millis, writesSameTime);
         }
     }
 

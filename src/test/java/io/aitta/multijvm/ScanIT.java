@@ -87,10 +87,12 @@ class ScanIT {
 
     @Test
     void theCursorOfAHashWorksThroughAnyNode() {
-        var fields = KEYS.stream().flatMap(name -> Stream.of(name, "v".repeat(100)));
+        // A hash of up to 512 fields is one page.
+        var names = IntStream.range(1000, 1600).mapToObj(i -> "k" + i).toList();
+        var fields = names.stream().flatMap(name -> Stream.of(name, "v".repeat(100)));
         ports.get(0).call(Stream.concat(Stream.of("HSET", "h"), fields).toArray(String[]::new));
         assertThat(throughAllNodes((port, cursor) -> port.call("HSCAN", "h", cursor, "NOVALUES")))
-                .containsExactlyInAnyOrderElementsOf(KEYS);
+                .containsExactlyInAnyOrderElementsOf(names);
     }
 
     private void set(String prefix) {

@@ -35,6 +35,7 @@ class RedisAllNodesIT {
         subscriptionsOfAllNodesAreListedOnce();
         clientsOfOtherNodesAreListedUnblockedAndKilled();
         afterWaitAllReplicasServeTheWrite();
+        eventsThatOneNodeHasEnabledReachAllNodesAtOnce();
     }
 
     @Test
@@ -99,6 +100,21 @@ class RedisAllNodesIT {
             for (var reader : readers) {
                 assertThat(reader.call("GET", "k")).isEqualTo("" + i);
             }
+        }
+        assertThat(writer.call("WAITAOF", "1", "2", "0")).isEqualTo(List.of(1L, 2L));
+    }
+
+    private void eventsThatOneNodeHasEnabledReachAllNodesAtOnce() {
+        var writer = connect(1);
+        String channel = "__keyevent@" + table + "__:set";
+        var subscribers = List.of(connect(1), connect(2), connect(3));
+        subscribers.forEach(subscriber -> subscriber.call("SUBSCRIBE", channel));
+
+        assertThat(writer.call("CONFIG", "SET", "notify-keyspace-events", "E$")).isEqualTo("OK");
+        writer.call("SET", "first", "1");
+
+        for (var subscriber : subscribers) {
+            assertThat(subscriber.reply()).isEqualTo(List.of("message", channel, "first"));
         }
     }
 

@@ -1,5 +1,12 @@
 package io.aitta.api.redis;
 
+import java.util.concurrent.TimeUnit;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Replies;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.record.v1.RedisQuery;
+import com.google.protobuf.ByteString;
+import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.Change;
@@ -19,6 +26,7 @@ import org.slf4j.LoggerFactory;
  */
 final class KeyspaceNotifications {
     private static final Logger LOG = LoggerFactory.getLogger(KeyspaceNotifications.class);
+    private static final long POLL_MILLIS = 20;
 
     private final RedisServer.NodeServices node;
     private final Tasks tasks;
@@ -55,6 +63,42 @@ final class KeyspaceNotifications {
         unwanted.forEach(id -> tables.remove(id).feed.close());
         return CompletableFuture.allOf(
                 tables.values().stream().map(table -> table.feed.started).toArray(CompletableFuture[]::new));
+    }
+
+    /**
+     * Completes when every reachable node knows this node's topology, and reports the events that it enables. A client may
+     * subscribe through another node than the one through which it has changed the setting.
+     *
+     * @return fails at the request deadline
+     */
+    static CompletableFuture<Void> awaitAllNodes(Request request) {
+        long epoch = request.services.node().topology().current().getEpoch();
+        var query = RedisQueries.query(request, List.of(ByteString.copyFromUtf8(Long.toString(epoch))));
+        return poll(request, query, request.services.deadline());
+    }
+
+    private static CompletableFuture<Void> poll(Request request, RedisQuery query, long deadlineNanos) {
+        var services = request.services;
+        return RedisQueries.run(request, query, RedisQueries.areEnabled(services), Reservation.NONE)
+                .thenCompose(responses -> {
+                    if (responses.stream().allMatch(response -> response.getInteger() == 1)) {
+                        return CompletableFuture.completedFuture(null);
+                    } else if (System.nanoTime() - deadlineNanos > 0) {
+                        throw new RedisException("TRYAGAIN the setting is stored, but not all nodes report the events"
+                                + " yet; 'aitta check' shows what is unavailable");
+                    }
+                    var later = CompletableFuture.delayedExecutor(
+                            POLL_MILLIS, TimeUnit.MILLISECONDS, services.steps().tasks());
+                    return CompletableFuture.completedFuture(null)
+                            .thenComposeAsync(paused -> poll(request, query, deadlineNanos), later);
+                });
+    }
+
+    /** 1 if this node has the epoch in the first argument, and can miss no later event; otherwise 0. */
+    static RedisReply respond(RedisQueries.Call call) {
+        boolean isInEffect = call.services.routing().now().topology().getEpoch() >= call.integer(1)
+                && call.services.notifications().refresh().isDone();
+        return Replies.integer(isInEffect ? 1 : 0);
     }
 
     void stopIfUnused() {

@@ -131,7 +131,8 @@ final class RedisQueries {
         return switch (call.text(0)) {
             case "client" -> ClientCommands.respond(call);
             case "pubsub" -> PubSubCommands.respond(call);
-            case "wait" -> WaitCommand.respond(call);
+            case "wait", "waitaof" -> WaitCommand.respond(call);
+            case "config" -> KeyspaceNotifications.respond(call);
             default -> throw new RedisException("ERR another node does not know the command '" + call.text(0) + "'");
         };
     }

@@ -216,10 +216,7 @@ final class ServerCommands {
                 .build();
         return new Plan.Async(() -> services.admin().alterTable(alter).thenCompose(altered -> {
             services.permissions().auditChange(request, AuditLog.text(alter));
-            return services.notifications()
-                    .refresh()
-                    .thenApply(started -> Reply.OK)
-                    .completeOnTimeout(Reply.OK, services.node().deadline().toMillis(), TimeUnit.MILLISECONDS);
+            return KeyspaceNotifications.awaitAllNodes(request).thenApply(inEffect -> Reply.OK);
         }));
     }
 

@@ -391,6 +391,7 @@ public final class RoutingTable {
                     .setSharded(isSharded())
                     .setClusterVersion(clusterVersion)
                     .setIsDefault(name().equals("default"))
+                    .setName(name())
                     .build();
         }
     }

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.kv.redis.ReservedChannels;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -14,8 +15,6 @@ import java.util.function.BooleanSupplier;
 final class Invalidations {
     private static final int MAX_BYTES = 1 << 20;
     private static final int KEY_OVERHEAD_BYTES = 96;
-    /** The channel on which RESP2 clients get them. */
-    private static final String CHANNEL = "__redis__:invalidate";
 
     private final BooleanSupplier isSubscribed;
     private Reservation memory = Reservation.NONE;
@@ -70,7 +69,7 @@ final class Invalidations {
                 // Any other RESP2 client would take the message for a reply.
                 to.push(3);
                 to.bulk("message");
-                to.bulk(CHANNEL);
+                to.bulk(ReservedChannels.INVALIDATIONS);
                 content.write(to);
             }
         };

@@ -3,6 +3,7 @@ package io.aitta.api.redis;
 import com.google.common.base.CharMatcher;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.redis.ReservedChannels;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Publication;
 import java.util.List;
@@ -16,7 +17,7 @@ import java.util.function.Consumer;
 record KeyspaceEvents(String flags) {
     static final String SETTING = "notify-keyspace-events";
     /** The names of all channels with notifications begin with this. */
-    static final ByteString CHANNEL_PREFIX = ByteString.copyFromUtf8("__key");
+    static final ByteString CHANNEL_PREFIX = ReservedChannels.KEYSPACE;
 
     private static final String ALL_CLASSES = "g$lshzxetda";
     private static final String FLAGS = ALL_CLASSES + "nKEm";
@@ -25,15 +26,6 @@ record KeyspaceEvents(String flags) {
     static KeyspaceEvents of(String setting) {
         return new KeyspaceEvents(
                 CharMatcher.anyOf(setting.replace("A", ALL_CLASSES)).retainFrom(FLAGS));
-    }
-
-    /** The names of all channels with notifications of a database begin with one of these. */
-    static List<ByteString> channelPrefixes(String database) {
-        return List.of(prefix("__keyspace@", database), prefix("__keyevent@", database));
-    }
-
-    private static ByteString prefix(String kind, String database) {
-        return ByteString.copyFromUtf8(kind + database + "__:");
     }
 
     boolean isEnabled() {
@@ -51,10 +43,10 @@ record KeyspaceEvents(String flags) {
             }
             var name = ByteString.copyFromUtf8(event);
             if (has('K')) {
-                to.accept(message(prefix("__keyspace@", database), change.getKey(), name));
+                to.accept(message(ReservedChannels.keyspacePrefix(database), change.getKey(), name));
             }
             if (has('E')) {
-                to.accept(message(prefix("__keyevent@", database), name, change.getKey()));
+                to.accept(message(ReservedChannels.keyeventPrefix(database), name, change.getKey()));
             }
         }
     }

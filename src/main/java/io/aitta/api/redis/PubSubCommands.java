@@ -28,7 +28,7 @@ final class PubSubCommands {
         var message = Broadcast.newBuilder()
                 .setTable(request.client.table)
                 .setPublication(
-                        Publications.of(request, request.services.limits().valueBytes()));
+                        Publications.of(request, request.client.table, request.services.limits().valueBytes()));
         // Now, because a transaction sends its messages after the commit, when it can no longer be rejected.
         request.services.node().broadcaster().requireCapacity();
         return new Plan.Async(() -> send(request, message));

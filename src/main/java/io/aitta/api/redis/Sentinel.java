@@ -3,8 +3,8 @@ package io.aitta.api.redis;
 import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.redis.ClusterView.Member;
-import io.aitta.kv.redis.Publications;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.ReservedChannels;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.TransferPrimaryRequest;
@@ -50,7 +50,7 @@ final class Sentinel {
         if (old != null && !old.equals(master)) {
             String text = to.name() + " " + old.host() + " " + old.port() + " " + master.host() + " " + master.port();
             var message = Publication.newBuilder()
-                    .setChannel(Publications.SWITCH_MASTER)
+                    .setChannel(ReservedChannels.SWITCH_MASTER)
                     .setPayload(ByteString.copyFromUtf8(text));
             services.subscriptions()
                     .deliver(Subscriptions.NO_TABLE, message.build(), client -> client.isExternal == to.isExternal());

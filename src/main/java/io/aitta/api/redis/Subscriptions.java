@@ -4,6 +4,7 @@ import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.api.SubscriberCounts;
 import io.aitta.api.redis.Subscription.Kind;
+import io.aitta.kv.redis.ReservedChannels;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Subscriber;
 import io.aitta.security.Role;
@@ -94,7 +95,7 @@ final class Subscriptions {
      * @return their number
      */
     int disconnectFromKeyspace(String table) {
-        var prefixes = KeyspaceEvents.channelPrefixes(Databases.labelOf(table));
+        var prefixes = ReservedChannels.keyspacePrefixes(Databases.labelOf(table));
         var clients = Stream.of(Kind.CHANNEL, Kind.PATTERN)
                 .flatMap(kind -> byName.get(kind).values().stream())
                 .flatMap(same -> readers(table, same).stream())

@@ -38,8 +38,8 @@ ENV PATH="/opt/aitta/bin:${PATH}" \
 USER 10001:10001
 WORKDIR /var/lib/aitta
 VOLUME ["/var/lib/aitta"]
-# gRPC, other nodes, HTTP, Redis, replicas on other nodes.
-EXPOSE 7400 7401 7402 7403 7404
+# gRPC, other nodes, HTTP, Redis, replicas on other nodes, and Sentinel if --sentinel-port 7405 is given.
+EXPOSE 7400 7401 7402 7403 7404 7405
 STOPSIGNAL SIGTERM
 # The check connects to AITTA_HOST, by default 127.0.0.1. With TLS, that must be in the node's certificate, and AITTA_CA
 # is the file of its authority.

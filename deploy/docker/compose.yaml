@@ -1,7 +1,7 @@
 # Three nodes on one machine, to try Aitta out: docker compose -f deploy/docker/compose.yaml up --build --wait
 # Then, on this machine: redis-cli -p 7403, aitta get greeting, or http://127.0.0.1:7402. The nodes have the ports of
 # 'aitta quickstart': n1 from 7400 on, n2 from 7410, n3 from 7420.
-# In the network "aitta", use n1, n2 and n3 with the ports 7400 (gRPC), 7402 (HTTP) and 7403 (Redis).
+# In the network "aitta", use n1, n2 and n3 with the ports 7400 (gRPC), 7402 (HTTP), 7403 (Redis) and 7405 (Sentinel).
 # Prometheus is at http://127.0.0.1:9090, Grafana at http://127.0.0.1:3000 with the dashboard "Aitta".
 # The nodes run with --insecure: everyone who reaches a port may do everything. So publish them on 127.0.0.1 only.
 # Do not use this for data that matters: all copies are on one machine and one disk.
@@ -27,7 +27,7 @@ x-node: &node
     timeout: 3s
     start_period: 60s
 
-# The published Redis port leads to 7405, where Sentinel and CLUSTER give the external addresses instead of n1, n2, n3.
+# The published Redis and Sentinel ports lead to 7406 and 7407, which give the external addresses instead of n1, n2, n3.
 services:
   n1:
     <<: *node
@@ -36,9 +36,10 @@ services:
     command: >-
       serve --data-dir /var/lib/aitta --node-id n1 --host n1 --bind 0.0.0.0 --seeds n1:7401,n2:7401,n3:7401 --insecure
       --external-host 127.0.0.1 --external-grpc-port 7400 --external-http-port 7402 --external-redis-port 7403
-      -D aitta.redis.external-listener=7405
+      --sentinel-port 7405 --external-sentinel-port 7405
+      -D aitta.redis.external-listener=7406 -D aitta.sentinel.external-listener=7407
     volumes: ["n1:/var/lib/aitta"]
-    ports: ["127.0.0.1:7400:7400", "127.0.0.1:7402:7402", "127.0.0.1:7403:7405"]
+    ports: ["127.0.0.1:7400:7400", "127.0.0.1:7402:7402", "127.0.0.1:7403:7406", "127.0.0.1:7405:7407"]
   n2:
     <<: *node
     hostname: n2
@@ -46,9 +47,10 @@ services:
     command: >-
       serve --data-dir /var/lib/aitta --node-id n2 --host n2 --bind 0.0.0.0 --seeds n1:7401,n2:7401,n3:7401 --insecure
       --external-host 127.0.0.1 --external-grpc-port 7410 --external-http-port 7412 --external-redis-port 7413
-      -D aitta.redis.external-listener=7405
+      --sentinel-port 7405 --external-sentinel-port 7415
+      -D aitta.redis.external-listener=7406 -D aitta.sentinel.external-listener=7407
     volumes: ["n2:/var/lib/aitta"]
-    ports: ["127.0.0.1:7410:7400", "127.0.0.1:7412:7402", "127.0.0.1:7413:7405"]
+    ports: ["127.0.0.1:7410:7400", "127.0.0.1:7412:7402", "127.0.0.1:7413:7406", "127.0.0.1:7415:7407"]
   n3:
     <<: *node
     hostname: n3
@@ -56,9 +58,10 @@ services:
     command: >-
       serve --data-dir /var/lib/aitta --node-id n3 --host n3 --bind 0.0.0.0 --seeds n1:7401,n2:7401,n3:7401 --insecure
       --external-host 127.0.0.1 --external-grpc-port 7420 --external-http-port 7422 --external-redis-port 7423
-      -D aitta.redis.external-listener=7405
+      --sentinel-port 7405 --external-sentinel-port 7425
+      -D aitta.redis.external-listener=7406 -D aitta.sentinel.external-listener=7407
     volumes: ["n3:/var/lib/aitta"]
-    ports: ["127.0.0.1:7420:7400", "127.0.0.1:7422:7402", "127.0.0.1:7423:7405"]
+    ports: ["127.0.0.1:7420:7400", "127.0.0.1:7422:7402", "127.0.0.1:7423:7406", "127.0.0.1:7425:7407"]
 
   prometheus:
     image: prom/prometheus:v2.53.4

@@ -22,7 +22,7 @@ spec:
     {{- /* An empty `from` would allow everybody. */}}
     {{- with .Values.networkPolicy.clients }}
     - from: {{- toYaml . | nindent 8 }}
-      ports: [{port: 7400}, {port: 7403}]
+      ports: [{port: 7400}, {port: 7403}, {port: 7405}]
     {{- end }}
     {{- with .Values.networkPolicy.monitors }}
     - from: {{- toYaml . | nindent 8 }}

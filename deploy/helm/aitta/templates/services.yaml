@@ -15,6 +15,7 @@ spec:
     - {name: http, port: 7402, targetPort: http}
     - {name: redis, port: 7403, targetPort: redis}
     - {name: replication, port: 7404, targetPort: replication}
+    - {name: sentinel, port: 7405, targetPort: sentinel}
 ---
 # The address with which clients begin: any node that is ready. From it they learn the other nodes.
 apiVersion: v1
@@ -30,3 +31,4 @@ spec:
     - {name: grpc, port: 7400, targetPort: grpc}
     - {name: http, port: 7402, targetPort: http}
     - {name: redis, port: 7403, targetPort: redis}
+    - {name: sentinel, port: 7405, targetPort: sentinel}

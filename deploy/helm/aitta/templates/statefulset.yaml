@@ -55,6 +55,7 @@ spec:
             - --host={{ $host }}
             # Also loopback, to which `kubectl port-forward` connects.
             - --bind=0.0.0.0
+            - --sentinel-port=7405
             - --seeds=$(SEEDS)
             {{- with .Values.extraArgs }}
             {{- toYaml . | nindent 12 }}
@@ -81,6 +82,7 @@ spec:
             - {name: http, containerPort: 7402}
             - {name: redis, containerPort: 7403}
             - {name: replication, containerPort: 7404}
+            - {name: sentinel, containerPort: 7405}
           # Kubernetes restarts a pod whose startup probe fails. That would not help a node that replays a long binlog or waits
           # for other nodes, so /startup must not be asked here. The port opens when the databases are open.
           startupProbe:

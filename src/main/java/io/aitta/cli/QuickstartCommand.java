@@ -38,8 +38,8 @@ import picocli.CommandLine.Option;
                     + "commands are read from stdin, one a line. At the end (exit, end of input, Ctrl-C, SIGTERM) "
                     + "all nodes are stopped. The exit code is that of the last command.",
             "Node i, counted from 0, listens on 127.0.0.1 at the ports 7400+10i (gRPC), 7401+10i "
-                    + "(cluster), 7402+10i (HTTP), 7403+10i (Redis) and 7404+10i (replication). Without --data-dir the "
-                    + "data is deleted at the end. With it, the log of node n1 is D/n1/log/node.log.",
+                    + "(cluster), 7402+10i (HTTP), 7403+10i (Redis), 7404+10i (replication) and 7405+10i (Sentinel). "
+                    + "Without --data-dir the data is deleted at the end. With it, the log of node n1 is D/n1/log/node.log.",
             "'aitta repl --help' explains the prompt."
         },
         footer = {

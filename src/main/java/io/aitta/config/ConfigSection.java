@@ -42,10 +42,19 @@ public final class ConfigSection {
 
     /** A port from 1 to 65,535; absent if the value is {@code word}. */
     public OptionalInt portUnless(String word, String key) {
+        return portUnless(word, key, 1);
+    }
+
+    /** Like {@link #portUnless(String, String)}, but also accepts 0, which means any free port. */
+    public OptionalInt listenPortUnless(String word, String key) {
+        return portUnless(word, key, 0);
+    }
+
+    private OptionalInt portUnless(String word, String key, long min) {
+        String right = "a port from " + min + " to 65,535, or " + word;
         return string(key).equals(word)
                 ? OptionalInt.empty()
-                : OptionalInt.of(between(1L, 65_535L, key, "a port from 1 to 65,535, or " + word, root::getLong)
-                        .intValue());
+                : OptionalInt.of(between(min, 65_535L, key, right, root::getLong).intValue());
     }
 
     public double number(String key, double min, double max) {

@@ -27,6 +27,7 @@ public record Settings(
         GrpcSettings grpc,
         HttpSettings http,
         RedisSettings redis,
+        SentinelSettings sentinel,
         Optional<ExternalSettings> external,
         LimitSettings limits,
         Config config) {
@@ -46,10 +47,12 @@ public record Settings(
             Map.entry("--replication-port", "aitta.node.replication-port"),
             Map.entry("--http-port", "aitta.http.port"),
             Map.entry("--redis-port", "aitta.redis.port"),
+            Map.entry("--sentinel-port", "aitta.sentinel.port"),
             Map.entry("--external-host", "aitta.external.host"),
             Map.entry("--external-grpc-port", "aitta.external.grpc-port"),
             Map.entry("--external-http-port", "aitta.external.http-port"),
             Map.entry("--external-redis-port", "aitta.external.redis-port"),
+            Map.entry("--external-sentinel-port", "aitta.external.sentinel-port"),
             Map.entry("--seeds", "aitta.node.seeds"),
             Map.entry("--relocated", "aitta.node.relocated"),
             Map.entry("--force-new-cluster", "aitta.node.force-new-cluster"),
@@ -112,6 +115,7 @@ public record Settings(
                 grpc,
                 HttpSettings.read(ConfigSection.of(merged, "aitta.http")),
                 redis,
+                SentinelSettings.read(ConfigSection.of(merged, "aitta.sentinel"), redis),
                 external,
                 limits,
                 merged);

@@ -178,6 +178,18 @@ public final class AittaNode implements AutoCloseable {
         return new InetSocketAddress(settings.node().host(), ports.redis());
     }
 
+    /**
+     * The address of the port that is only a Redis Sentinel.
+     *
+     * @throws IllegalStateException if {@code aitta.sentinel.port} or {@code aitta.redis.enabled} is off
+     */
+    public InetSocketAddress sentinelAddress() {
+        int port = ports.sentinel()
+                .orElseThrow(() -> new IllegalStateException(
+                        "the node has no Sentinel port, because aitta.sentinel.port or aitta.redis.enabled is off"));
+        return new InetSocketAddress(settings.node().host(), port);
+    }
+
     /** The address of the dashboard, the health checks and the HTTP API. */
     public InetSocketAddress httpAddress() {
         return new InetSocketAddress(settings.node().host(), ports.http());

@@ -87,6 +87,7 @@ import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.rules.RejoinRules;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
@@ -94,6 +95,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -116,17 +118,22 @@ import org.slf4j.LoggerFactory;
 
 /** Creates and wires the components of a node; {@link Lifecycle} closes them. Each restart uses a new instance. */
 final class Node implements AutoCloseable {
-    /** The ports of a node; 0 stands for any free port, and for the Redis port of a node that has none. */
-    record Ports(int grpc, int cluster, int replication, int http, int redis) {
-        static final Ports FREE = new Ports(0, 0, 0, 0, 0);
+    /**
+     * The ports of a node; 0 stands for any free port, and for the Redis port of a node that has none.
+     *
+     * @param sentinel absent if the node has no Sentinel port
+     */
+    record Ports(int grpc, int cluster, int replication, int http, int redis, OptionalInt sentinel) {
+        static final Ports FREE = new Ports(0, 0, 0, 0, 0, OptionalInt.of(0));
 
-        Map<String, Integer> asSettings() {
+        Map<String, Object> asSettings() {
             return Map.of(
                     "aitta.grpc.port", grpc,
                     "aitta.node.cluster-port", cluster,
                     "aitta.node.replication-port", replication,
                     "aitta.http.port", http,
-                    "aitta.redis.port", redis);
+                    "aitta.redis.port", redis,
+ "aitta.sentinel.port", sentinel.isPresent() ? Integer.toString(sentinel.getAsInt()) : "off");
         }
     }
 
@@ -262,7 +269,8 @@ final class Node implements AutoCloseable {
                 cluster.port(),
                 cluster.peers().port(),
                 servers.http().address().getPort(),
-                servers.redis().map(server -> server.address().getPort()).orElse(0));
+                servers.redis().map(server -> server.address().getPort()).orElse(0),
+                servers.redis().flatMap(RedisServer::sentinelAddress).stream().mapToInt(InetSocketAddress::getPort).findAny());
         registerProbes(sections.health(), storage.journal(), disk);
         joinCluster(cluster, forcing);
         startOrchestrator(sections.orchestrator(), cluster.file(), routing.router(), services.host());
@@ -486,7 +494,7 @@ final class Node implements AutoCloseable {
         return Optional.of(settings.redis())
                 .filter(RedisSettings::enabled)
                 .map(redis ->
-                        await(RedisServer.open(clients, settings.node().bind(), redis, security.protection(), node)));
+                        await(RedisServer.open(clients, settings.node().bind(), redis, settings.sentinel(), security.protection(), node)));
     }
 
     private HttpServer openHttp(Security security, AdmissionControl admission, GrpcServer grpc) {
@@ -734,12 +742,13 @@ final class Node implements AutoCloseable {
 
     private void logAddresses() {
         log.info(
-                "Node {} is open: clients at {}, other nodes at {}, HTTP at {}, Redis at {}; it listens on {}",
+                "Node {} is open: clients at {}, other nodes at {}, HTTP at {}, Redis at {}, Sentinel at {}; it listens on {}",
                 self,
                 HostPort.of(settings.node().host(), ports.grpc()),
                 Cluster.get(system).selfMember().address().hostPort(),
                 HostPort.of(settings.node().host(), ports.http()),
                 ports.redis() == 0 ? "no port" : HostPort.of(settings.node().host(), ports.redis()),
+                sentinelEndpoint().orElse("no port"),
                 settings.node().bind());
     }
 
@@ -832,11 +841,22 @@ final class Node implements AutoCloseable {
                         ports.http(),
                         node.zone(),
                         node.weight())
-                .withRedisEndpoint(ports.redis() == 0 ? "" : HostPort.of(node.host(), ports.redis()));
+                .withRedisEndpoint(ports.redis() == 0 ? "" : HostPort.of(node.host(), ports.redis()))
+                .withSentinelEndpoint(sentinelEndpoint().orElse(""));
+        // With an external listener for Redis, the usual Sentinel port gives the internal addresses.
+        int sentinel = ports.redis() != 0 && settings.redis().externalListener().isPresent()
+                ? settings.sentinel().externalListener().orElse(0)
+                : ports.sentinel().orElse(0);
         int redis = ports.redis() == 0 ? 0 : settings.redis().externalListener().orElse(ports.redis());
         return settings.external()
-                .map(external -> info.withExternal(external.endpoints(ports.grpc(), ports.http(), redis)))
+                .map(external -> info.withExternal(external.endpoints(ports.grpc(), ports.http(), redis, sentinel)))
                 .orElse(info);
+    }
+
+    private Optional<String> sentinelEndpoint() {
+        return ports.sentinel().stream()
+                .mapToObj(port -> HostPort.of(settings.node().host(), port))
+                .findAny();
     }
 
     /** The ports that the node has opened. */

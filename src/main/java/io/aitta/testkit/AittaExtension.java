@@ -201,6 +201,11 @@ public final class AittaExtension
         return running().nodes().redisAddress();
     }
 
+    /** The Sentinel address of the first node that is running. */
+    public InetSocketAddress sentinelAddress() {
+        return running().nodes().sentinelAddress();
+    }
+
     /** The HTTP address of the first node that is running. */
     public InetSocketAddress httpAddress() {
         return running().nodes().httpAddress();

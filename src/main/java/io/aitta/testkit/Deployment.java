@@ -30,6 +30,8 @@ sealed interface Deployment {
 
     InetSocketAddress redisAddress();
 
+    InetSocketAddress sentinelAddress();
+
     InetSocketAddress httpAddress();
 
     /** Empty for a node in this JVM. */
@@ -56,6 +58,11 @@ sealed interface Deployment {
         @Override
         public InetSocketAddress redisAddress() {
             return node.redisAddress();
+        }
+
+        @Override
+        public InetSocketAddress sentinelAddress() {
+            return node.sentinelAddress();
         }
 
         @Override
@@ -118,6 +125,11 @@ sealed interface Deployment {
         @Override
         public InetSocketAddress redisAddress() {
             return firstAlive().redisAddress();
+        }
+
+        @Override
+        public InetSocketAddress sentinelAddress() {
+            return firstAlive().sentinelAddress();
         }
 
         @Override

@@ -89,6 +89,10 @@ public class ForkedNode {
         return new InetSocketAddress(host, ports.redis());
     }
 
+    public InetSocketAddress sentinelAddress() {
+        return new InetSocketAddress(host, ports.sentinel());
+    }
+
     public InetSocketAddress httpAddress() {
         return new InetSocketAddress(host, ports.http());
     }

@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** The five ports of a {@link ForkedNode}. */
-public record NodePorts(int grpc, int cluster, int replication, int http, int redis) {
+/** The six ports of a {@link ForkedNode}. */
+public record NodePorts(int grpc, int cluster, int replication, int http, int redis, int sentinel) {
     // Below the ephemeral range, where an outgoing connection could take a port while its node is down.
     private static final int FIRST = 10_000;
     private static final int COUNT = 22_000;
@@ -20,7 +20,7 @@ public record NodePorts(int grpc, int cluster, int replication, int http, int re
             new AtomicInteger(ThreadLocalRandom.current().nextInt(COUNT));
 
     static NodePorts free(String host) {
-        return new NodePorts(freePort(host), freePort(host), freePort(host), freePort(host), freePort(host));
+        return new NodePorts(freePort(host), freePort(host), freePort(host), freePort(host), freePort(host), freePort(host));
     }
 
     private static int freePort(String host) {
@@ -44,6 +44,7 @@ public record NodePorts(int grpc, int cluster, int replication, int http, int re
                 "--cluster-port=" + cluster,
                 "--replication-port=" + replication,
                 "--http-port=" + http,
-                "--redis-port=" + redis);
+                "--redis-port=" + redis,
+"--sentinel-port=" + sentinel);
     }
 }

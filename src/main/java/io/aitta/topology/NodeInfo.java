@@ -101,6 +101,10 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return with(next -> next.getNodeBuilder().setRedisEndpoint(endpoint));
     }
 
+    public NodeInfo withSentinelEndpoint(String endpoint) {
+        return with(next -> next.getNodeBuilder().setSentinelEndpoint(endpoint));
+    }
+
     public NodeInfo withExternal(ExternalEndpoints endpoints) {
         return with(next -> next.getNodeBuilder().setExternal(endpoints));
     }

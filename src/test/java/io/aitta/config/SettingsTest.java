@@ -31,6 +31,7 @@ class SettingsTest {
                         7400, 4096, Duration.ofSeconds(10), Duration.ofSeconds(60), Duration.ofMinutes(2), 65 << 20));
         assertThat(settings.http().port()).isEqualTo(7402);
         assertThat(settings.redis()).isEqualTo(new RedisSettings(true, 7403, 4096, OptionalInt.empty()));
+        assertThat(settings.sentinel()).as("an upgraded node opens no new port").isEqualTo(SentinelSettings.OFF);
         assertThat(settings.limits())
                 .isEqualTo(new LimitSettings(1024, 16 << 20, 10_000, 64 << 20, 4096, 0, 16_384, 16_384, 1024));
     }
@@ -114,6 +115,8 @@ class SettingsTest {
                 "aitta.external.redis-port | 6379 | set together with aitta.external.host",
                 "aitta.external.grpc-port | 0 | a port from 1 to 65,535, or auto",
                 "aitta.redis.external-listener | 7405 | set together with aitta.external.host",
+                "aitta.sentinel.port | on | a port from 0 to 65,535, or off",
+                "aitta.sentinel.external-listener | 7407 | set together with aitta.redis.external-listener",
                 "aitta.node.host | 0.0.0.0 | a name or address by which other nodes",
                 "aitta.node.zone | a/b | 1 to 64 letters",
                 "aitta.node.data-dir | ' ' | the name of a directory",

@@ -168,6 +168,7 @@ class ChartTest {
                 "cluster", settings.node().clusterPort(),
                 "http", settings.http().port(),
                 "redis", settings.redis().port(),
+                "sentinel", settings.sentinel().port().orElseThrow(),
                 "replication", settings.node().replicationPort());
         assertThat(ports(container, "containerPort")).isEqualTo(ports);
         assertThat(ports(objects.get("Service shop-nodes").get("spec"), "port")).isEqualTo(ports);

@@ -28,6 +28,9 @@ class ImageTest {
     private static final Path DOCKER = DeployFiles.DEPLOY.resolve("docker");
     private static final Settings DEFAULTS = Settings.load(ServeOptions.NONE);
 
+    /** There is no default, but all files in deploy/ use this one. */
+    private static final int SENTINEL_PORT = 7405;
+
     private record Instruction(String name, String rest) {}
 
     @Test
@@ -71,7 +74,7 @@ class ImageTest {
         assertThat(all("EXPOSE"))
                 .containsExactly(DEFAULTS.grpc().port() + " " + DEFAULTS.node().clusterPort() + " "
                         + DEFAULTS.http().port() + " " + DEFAULTS.redis().port() + " "
-                        + DEFAULTS.node().replicationPort());
+                        + DEFAULTS.node().replicationPort() + " " + SENTINEL_PORT);
     }
 
     @Test
@@ -126,13 +129,16 @@ class ImageTest {
             int grpc = settings.grpc().port();
             int http = settings.http().port();
             int redis = settings.redis().externalListener().orElseThrow();
-            var advertised = settings.external().orElseThrow().endpoints(grpc, http, redis);
+            int sentinel = settings.sentinel().externalListener().orElseThrow();
+            assertThat(settings.sentinel().port()).hasValue(SENTINEL_PORT);
+            var advertised = settings.external().orElseThrow().endpoints(grpc, http, redis, sentinel);
             assertThat(service.getValue().get("ports"))
                     .extracting(JsonNode::asText)
                     .containsExactly(
                             advertised.getGrpcEndpoint() + ":" + grpc,
                             advertised.getHttpEndpoint() + ":" + http,
-                            advertised.getRedisEndpoint() + ":" + redis)
+                            advertised.getRedisEndpoint() + ":" + redis,
+                            advertised.getSentinelEndpoint() + ":" + sentinel)
                     .as("the nodes are not protected")
                     .allMatch(published -> published.startsWith("127.0.0.1:"));
         });

@@ -28,7 +28,7 @@ import redis.clients.jedis.exceptions.JedisException;
  * {@code TABLE.acknowledged}. {@code verify} reads these keys, and exits with 1 if one is missing.
  */
 public final class TrialClient {
-    private static final int REDIS_PORT = 7403;
+    private static final int SENTINEL_PORT = 7405;
     private static final int PAUSE_MILLIS = 50;
     private static final int CONNECT_ATTEMPTS = 60;
 
@@ -105,7 +105,7 @@ public final class TrialClient {
             try {
                 redis = RedisSentinelClient.builder()
                         .masterName(table)
-                        .sentinels(Set.of(new HostAndPort(host, REDIS_PORT)))
+                        .sentinels(Set.of(new HostAndPort(host, SENTINEL_PORT)))
                         .sentinelClientConfig(config("default"))
                         .clientConfig(config("default@" + table))
                         .build();

@@ -195,7 +195,7 @@ class SecuredIT {
                 .build();
         try (var redis = RedisSentinelClient.builder()
                 .masterName("mymaster")
-                .sentinels(Set.of(new HostAndPort(HOST, node.ports().redis())))
+                .sentinels(Set.of(new HostAndPort(HOST, node.ports().sentinel())))
                 .sentinelClientConfig(withToken)
                 .clientConfig(withToken)
                 .build()) {

@@ -54,6 +54,16 @@ class AittaExtensionTest {
     }
 
     @Test
+    void theSentinelAddressLeadsToTheRedisAddress() {
+        try (var sentinel = new Jedis(
+                aitta.sentinelAddress().getHostString(), aitta.sentinelAddress().getPort(), 30_000)) {
+            assertThat(sentinel.info("server")).contains("redis_mode:sentinel");
+            assertThat(sentinel.sentinelGetMasterAddrByName("mymaster"))
+                    .containsExactly(aitta.redisAddress().getHostString(), "" + aitta.redisAddress().getPort());
+        }
+    }
+
+    @Test
     void aTestMayDropItsOwnTable() {
         String name = aitta.createTable(1).name();
         aitta.client()

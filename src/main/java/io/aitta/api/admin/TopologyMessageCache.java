@@ -100,6 +100,7 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
                         .clearClusterEndpoint()
                         .clearHttpEndpoint()
                         .clearRedisEndpoint()
+.clearSentinelEndpoint()
                         .clearExternal()
                         .build()
                 : node;

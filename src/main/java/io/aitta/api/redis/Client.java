@@ -46,6 +46,8 @@ final class Client {
     final String localAddress;
     /** Whether the client is told the nodes' external addresses, where they have one. */
     final boolean isExternal;
+    /** Whether the client came through a port that is only a Sentinel. */
+    final boolean isOnSentinelPort;
 
     final long sinceMillis = System.currentTimeMillis();
     final Outbox outbox;
@@ -104,11 +106,12 @@ final class Client {
     private long watchedBytes;
     private boolean hasWatchFailed;
 
-    Client(long id, String address, String localAddress, boolean isExternal) {
+    Client(long id, String address, String localAddress, boolean isExternal, boolean isOnSentinelPort) {
         this.id = id;
         this.address = address;
         this.localAddress = localAddress;
         this.isExternal = isExternal;
+        this.isOnSentinelPort = isOnSentinelPort;
         this.outbox = new Outbox(address, new Invalidations(() -> subscriptionCount() > 0));
     }
 

@@ -42,7 +42,12 @@ final class ClientCommands {
             case "KILL" -> onAllNodes(request, responses -> killed(request, responses));
             case "UNBLOCK" -> onAllNodes(request, responses -> Reply.value(Replies.merge(responses)));
             case "REPLY" -> setReplyMode(request);
-            case "TRACKING" -> TrackingCommands.tracking(request);
+            case "TRACKING" -> {
+                if (client.isOnSentinelPort) {
+                    throw new RedisException("ERR a Sentinel has no keys to track; use the Redis port");
+                }
+                yield TrackingCommands.tracking(request);
+            }
             case "CACHING" -> TrackingCommands.caching(request);
             case "GETREDIR" -> Reply.integer(TrackingCommands.redirectOf(client));
             case "TRACKINGINFO" -> TrackingCommands.info(client);

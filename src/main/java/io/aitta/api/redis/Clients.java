@@ -34,13 +34,13 @@ final class Clients {
         return limit;
     }
 
-    /** Only the threads that accept connections may call this. With two ports, the limit may be exceeded by one. */
+    /** Only the threads that accept connections may call this. Each further port may exceed the limit by one. */
     boolean hasCapacity() {
         return connected.size() < limit;
     }
 
-    Client connect(String address, String localAddress, boolean isExternal) {
-        var client = new Client(lastId.incrementAndGet(), address, localAddress, isExternal);
+    Client connect(String address, String localAddress, boolean isExternal, boolean isOnSentinelPort) {
+        var client = new Client(lastId.incrementAndGet(), address, localAddress, isExternal, isOnSentinelPort);
         connected.put(client.id, client);
         return client;
     }

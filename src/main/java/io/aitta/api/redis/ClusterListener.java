@@ -5,14 +5,19 @@ import io.aitta.proto.record.v1.Broadcast;
 import io.aitta.proto.record.v1.RedisQuery;
 import io.aitta.proto.v1.RedisReply;
 import java.util.Optional;
+import java.util.List;
 
 /** Passes broadcasts and changes of the topology to the subscribers of this node. */
 record ClusterListener(Services services) implements Broadcaster.Listener {
-    /** Listens for as long as the node runs. */
-    static void start(Services services, Tasks tasks) {
+    /**
+     * Listens for as long as the node runs.
+     *
+     * @param onSentinelPort the subscriptions that get only Sentinel's events
+     */
+    static void start(Services services, Subscriptions onSentinelPort, Tasks tasks) {
         services.node().broadcaster().listen(new ClusterListener(services));
         services.node().topology().subscribe(topology -> tasks.execute(services.notifications()::refresh));
-        var sentinel = new Sentinel(services);
+        var sentinel = new Sentinel(services.routing(), List.of(services.subscriptions(), onSentinelPort));
         services.node().topology().subscribe(topology -> tasks.execute(sentinel::announce));
         sentinel.announce();
     }

@@ -34,7 +34,7 @@ final class CommandDispatcher {
     private final CommandTable commands;
     private final Services services;
     final RequestRecorder recorder;
-    private final Map<String, RequestMetrics.Operation> operations = new HashMap<>();
+    private final Map<String, RequestMetrics.Operation> operations;
     private final LogLimiter httpLog =
             new LogLimiter(1, count -> LOG.warn("{} more Redis connections were closed for HTTP requests", count));
 
@@ -42,8 +42,17 @@ final class CommandDispatcher {
         this.commands = commands;
         this.services = services;
         this.recorder = recorder;
+        operations = new HashMap<>();
         commands.all().forEach(command -> count(command.name(), kind(command.right())));
         count(UNKNOWN.name(), Kind.OTHER);
+    }
+
+    /** A dispatcher for some of the commands of {@code all}, which counts them in the same metrics. */
+    CommandDispatcher(CommandTable commands, Services services, CommandDispatcher all) {
+        this.commands = commands;
+        this.services = services;
+        recorder = all.recorder;
+        operations = all.operations;
     }
 
     private void count(String command, Kind kind) {

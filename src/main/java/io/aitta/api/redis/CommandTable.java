@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -16,6 +17,9 @@ import java.util.TreeMap;
  * command gets the reply that Redis gives to unknown commands.
  */
 final class CommandTable {
+    private static final Set<String> OF_SENTINEL = Set.of(
+            "acl", "auth", "client", "command", "hello", "info", "ping", "psubscribe", "punsubscribe", "quit", "reset", "role", "sentinel", "subscribe", "unsubscribe");
+
     private final Map<String, Command> commands = new TreeMap<>();
 
     CommandTable() {
@@ -102,6 +106,14 @@ final class CommandTable {
         add("time", 1, Right.ANY_TOKEN, Keys.NONE, new TimeCommand()::plan);
         addAlone("wait", 3, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForReplicas);
         addAlone("waitaof", 4, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForFsync);
+    }
+
+    /** The commands of a port that is only a Sentinel. As in Redis Sentinel, no command reaches a key. */
+    static CommandTable ofSentinel() {
+        var table = new CommandTable();
+        table.commands.keySet().retainAll(OF_SENTINEL);
+        table.add("role", 1, Right.ANY_TOKEN, Keys.NONE, Sentinel::role);
+        return table;
     }
 
     Optional<Command> find(String name) {

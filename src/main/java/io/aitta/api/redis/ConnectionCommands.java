@@ -93,9 +93,13 @@ final class ConnectionCommands {
         properties.put("version", ServerCommands.REDIS_VERSION);
         properties.put("proto", protocol);
         properties.put("id", client.id);
-        var replication = ReplicationView.of(request);
-        properties.put("mode", replication.mode());
-        properties.put("role", replication.isReplica(request) ? "replica" : "master");
+        if (client.isOnSentinelPort) {
+            properties.put("mode", Sentinel.MODE);
+        } else {
+            var replication = ReplicationView.of(request);
+            properties.put("mode", replication.mode());
+            properties.put("role", replication.isReplica(request) ? "replica" : "master");
+        }
         properties.put("modules", List.of());
         return Reply.of(properties);
     }

@@ -49,6 +49,10 @@ final class PubSubCommands {
                 services.subscriptions().add(request.client, kind, name, reader);
                 confirmations.add(confirmation(request, kind, Reply.bulk(name)));
             }
+            if (request.client.isOnSentinelPort) {
+                // Sentinel's events come from this node alone.
+                return CompletableFuture.completedFuture(Reply.sequence(confirmations));
+            }
             var ready = services.node()
                     .broadcaster()
                     .joined()

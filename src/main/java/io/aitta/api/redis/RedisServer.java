@@ -15,6 +15,7 @@ import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.FileDescriptorLimit;
 import io.aitta.config.RedisSettings;
+import io.aitta.config.SentinelSettings;
 import io.aitta.metrics.Metrics;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
@@ -27,10 +28,12 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import jdk.net.ExtendedSocketOptions;
@@ -53,7 +56,7 @@ import org.apache.pekko.stream.javadsl.Tcp.IncomingConnection;
 import org.apache.pekko.stream.javadsl.Tcp.ServerBinding;
 import org.apache.pekko.util.ByteString;
 
-/** The node's port for Redis clients, with or without TLS. */
+/** The node's ports for Redis clients and for Sentinel clients, with or without TLS. */
 public final class RedisServer {
     private static final int BACKLOG = 512;
     /** The idle time before the first keep-alive probe, as in Redis. After it, probes are sent every 100 s. */
@@ -65,13 +68,27 @@ public final class RedisServer {
 
     private static final ByteString FULL = ByteString.fromString("-ERR max number of clients reached\r\n");
 
-    /** The usual port, and then the external listener if there is one. */
-    private final List<ServerBinding> bindings;
+    private enum Port {
+        REDIS("--redis-port"),
+        EXTERNAL_REDIS("aitta.redis.external-listener"),
+        SENTINEL("--sentinel-port"),
+        EXTERNAL_SENTINEL("aitta.sentinel.external-listener");
+
+        /** How to choose another port, for error messages. */
+        final String setting;
+
+        Port(String setting) {
+            this.setting = setting;
+        }
+    }
+
+    /** The ports that are open. */
+    private final Map<Port, ServerBinding> bindings;
 
     private final SharedKillSwitch connections;
     private final Clients clients;
 
-    private RedisServer(List<ServerBinding> bindings, SharedKillSwitch connections, Clients clients) {
+    private RedisServer(Map<Port, ServerBinding> bindings, SharedKillSwitch connections, Clients clients) {
         this.bindings = bindings;
         this.connections = connections;
         this.clients = clients;
@@ -113,7 +130,7 @@ public final class RedisServer {
      * @return the open port; fails with a {@link ConfigException} that says why the port cannot be opened
      */
     public static CompletionStage<RedisServer> open(
-            ActorSystem<?> system, String host, RedisSettings settings, PortSecurity protection, NodeServices node) {
+            ActorSystem<?> system, String host, RedisSettings settings, SentinelSettings sentinel, PortSecurity protection, NodeServices node) {
         var clients = new Clients(FileDescriptorLimit.forClients(settings.connections()));
         var tasks = new Tasks(system);
         var subscriptions = new Subscriptions(node.pubSub().subscribers());
@@ -129,7 +146,8 @@ public final class RedisServer {
                 new Tracking(node, tasks),
                 new Monitors(),
                 new Statistics(node.metrics().replicas()));
-        ClusterListener.start(services, tasks);
+        var sentinelServices = services.forSentinelPort();
+        ClusterListener.start(services, sentinelServices.subscriptions(), tasks);
         system.scheduler()
                 .scheduleWithFixedDelay(
                         IsolationCheck.INTERVAL,
@@ -154,30 +172,41 @@ public final class RedisServer {
                             system.executionContext());
         }
         var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));
-        var listener =
-                new Listener(system, host, protection, dispatch, services, KillSwitches.shared("redis-connections"));
-        OptionalInt external = settings.externalListener();
-        return listener.bind(settings.port(), "--redis-port", external.isEmpty())
-                .thenCompose(first -> external.isEmpty()
-                        ? CompletableFuture.completedFuture(List.of(first))
-                        : listener.bind(external.getAsInt(), "aitta.redis.external-listener", true)
-                                .thenApply(second -> List.of(first, second)))
-                .thenApply(bindings -> new RedisServer(bindings, listener.connections(), clients));
+        var connections = KillSwitches.shared("redis-connections");
+        var forData = new Listener(system, host, protection, dispatch, services, connections, false);
+        var sentinelDispatch = new CommandDispatcher(CommandTable.ofSentinel(), sentinelServices, dispatch);
+        var forSentinel = new Listener(system, host, protection, sentinelDispatch, sentinelServices, connections, true);
+        boolean hasOneSide = settings.externalListener().isEmpty();
+        var bindings = new ConcurrentHashMap<Port, ServerBinding>();
+        return forData.bind(Port.REDIS, OptionalInt.of(settings.port()), hasOneSide, bindings)
+                .thenCompose(bound -> forData.bind(Port.EXTERNAL_REDIS, settings.externalListener(), true, bindings))
+                .thenCompose(bound -> forSentinel.bind(Port.SENTINEL, sentinel.port(), hasOneSide, bindings))
+                .thenCompose(bound -> forSentinel.bind(Port.EXTERNAL_SENTINEL, sentinel.externalListener(), true, bindings))
+                .thenApply(bound -> new RedisServer(bindings, connections, clients));
     }
 
-    /** What all connections share, on whichever port they arrive. */
+    /** What the connections of the Redis ports share, or those of the Sentinel ports. */
     private record Listener(
             ActorSystem<?> system,
             String host,
             PortSecurity protection,
             CommandDispatcher dispatch,
             Services services,
-            SharedKillSwitch connections) {
+            SharedKillSwitch connections,
+            boolean isSentinel) {
         /**
-         * @param setting how to choose another port, for the error message
+         * Opens a port, and adds it to {@code bindings}.
+         *
+         * @param number absent: the port stays closed
          * @param isExternal see {@link Client#isExternal}
          */
-        CompletionStage<ServerBinding> bind(int port, String setting, boolean isExternal) {
+        CompletionStage<Void> bind(Port port, OptionalInt number, boolean isExternal, Map<Port, ServerBinding> bindings) {
+            return number.isEmpty()
+                    ? CompletableFuture.completedFuture(null)
+                    : bind(number.getAsInt(), port.setting, isExternal).thenAccept(bound -> bindings.put(port, bound));
+        }
+
+        private CompletionStage<ServerBinding> bind(int port, String setting, boolean isExternal) {
             var materializer = SystemMaterializer.get(system).materializer();
             List<SocketOption> options = List.of(TcpSO.tcpNoDelay(true), new KeepAlive());
             return Tcp.get(Adapter.toClassic(system))
@@ -202,7 +231,7 @@ public final class RedisServer {
         private void serve(IncomingConnection connection, boolean isExternal, Materializer materializer) {
             int connectionBytes = CONNECTION_BYTES + (protection.tls().isPresent() ? Tls.CONNECTION_BYTES : 0);
             var client = services.clients()
-                    .connect(text(connection.remoteAddress()), text(connection.localAddress()), isExternal);
+                    .connect(text(connection.remoteAddress()), text(connection.localAddress()), isExternal, isSentinel);
             services.permissions().greet(client);
             var account = services.node()
                     .admission()
@@ -251,7 +280,12 @@ public final class RedisServer {
 
     /** The bound address, with the actual port number if port 0 was configured. */
     public InetSocketAddress address() {
-        return bindings.get(0).localAddress();
+        return bindings.get(Port.REDIS).localAddress();
+    }
+
+    /** The bound address of the Sentinel port; empty if there is none. */
+    public Optional<InetSocketAddress> sentinelAddress() {
+        return Optional.ofNullable(bindings.get(Port.SENTINEL)).map(ServerBinding::localAddress);
     }
 
     /** The number of connected clients. */
@@ -265,7 +299,7 @@ public final class RedisServer {
      * @param limit the maximum time to wait for these replies
      */
     public CompletionStage<Done> close(Duration limit) {
-        return CompletableFuture.allOf(bindings.stream()
+        return CompletableFuture.allOf(bindings.values().stream()
                         .map(binding -> binding.unbind().toCompletableFuture())
                         .toArray(CompletableFuture<?>[]::new))
                 .thenCompose(unbound -> {

@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.redis.ClusterView.Member;
 import io.aitta.kv.redis.RedisException;
@@ -17,25 +18,34 @@ import java.util.stream.Stream;
 
 /**
  * Lets clients use this node as a Redis Sentinel. It monitors and elects nothing: it reports what the topology says. A
- * master name is a table. Any token may ask, as it may for the topology. Thread-safe.
+ * master name is a table. Any token may ask, as it may for the topology.
+ *
+ * <p>The Sentinel port and the Redis port both respond to SENTINEL. Each lists the other nodes' ports of its own kind, so a
+ * client is never sent to a port that its firewall does not know. Thread-safe.
  */
 final class Sentinel {
+    /** The mode and the role that the Sentinel port reports. */
+    static final String MODE = "sentinel";
+
     private static final String ALIAS = "mymaster";
 
     /** The clients that are told the same address for a master name. */
     private record Audience(String name, boolean isExternal) {}
 
-    private final Services services;
+    private final Routing tables;
+    private final List<Subscriptions> subscriptions;
     /** The last known master of each name. */
     private final Map<Audience, Member> announced = new HashMap<>();
 
-    Sentinel(Services services) {
-        this.services = services;
+    /** @param subscriptions those of each kind of port */
+    Sentinel(Routing tables, List<Subscriptions> subscriptions) {
+        this.tables = tables;
+        this.subscriptions = subscriptions;
     }
 
     /** Publishes +switch-master to this node's subscribers, for each master that has changed since the last call. */
     synchronized void announce() {
-        var routing = services.routing().now();
+        var routing = tables.now();
         announced.keySet().removeIf(known -> !routing.hasTable(tableOf(known.name())));
         names(routing).forEach(name -> {
             announce(routing, new Audience(name, false));
@@ -52,8 +62,7 @@ final class Sentinel {
             var message = Publication.newBuilder()
                     .setChannel(ReservedChannels.SWITCH_MASTER)
                     .setPayload(ByteString.copyFromUtf8(text));
-            services.subscriptions()
-                    .deliver(Subscriptions.NO_TABLE, message.build(), client -> client.isExternal == to.isExternal());
+            subscriptions.forEach(ofPort -> ofPort.deliver(Subscriptions.NO_TABLE, message.build(), client -> client.isExternal == to.isExternal()));
         }
     }
 
@@ -66,6 +75,33 @@ final class Sentinel {
 
     private static String tableOf(String name) {
         return name.equals(ALIAS) ? Client.DEFAULT_TABLE : name;
+    }
+
+    /** ROLE on the Sentinel port. */
+    static Plan role(Request request) {
+        var routing = request.services.routing().now();
+        return Reply.lazy(() -> Reply.of(List.of(MODE, names(routing).toList())));
+    }
+
+    /** The section of INFO on the Sentinel port. */
+    static Map<String, Object> info(Request request) {
+        var routing = request.services.routing().now();
+        long sentinels = others(request, routing).count() + 1;
+        var masters = new LinkedHashMap<String, Object>();
+        names(routing).forEach(name -> {
+            var view = ReplicationView.of(routing, tableOf(name), request.client.isExternal);
+            if (view.master() != null) {
+                masters.put(
+                        "master" + masters.size(),
+                        "name=" + name + ",status=" + (routing.isCutOff() ? "sdown" : "ok") + ",address="
+                                + view.master().endpoint() + ",slaves=" + view.replicas().size() + ",sentinels=" + sentinels);
+            }
+        });
+        var lines = new LinkedHashMap<String, Object>();
+        lines.put("sentinel_masters", masters.size());
+        lines.put("sentinel_tilt", 0);
+        lines.putAll(masters);
+        return lines;
     }
 
     static Plan sentinel(Request request) {
@@ -145,7 +181,9 @@ final class Sentinel {
     private static Stream<Member> others(Request request, RoutingTable routing) {
         return routing.topology().getNodesList().stream()
                 .filter(node -> !node.getId().equals(self(request)))
-                .flatMap(node -> ClusterView.member(node, request.client.isExternal).stream());
+                .flatMap(node -> request.client.isOnSentinelPort
+                        ? ClusterView.sentinel(node, request.client.isExternal).stream()
+                        : ClusterView.member(node, request.client.isExternal).stream());
     }
 
     private static Map<String, String> instance(String name, Member member, String flags) {

@@ -58,6 +58,11 @@ final class ServerInfo {
                         blockingKeys(waiter -> true),
                         "total_blocking_keys_on_nokey",
                         blockingKeys(waiter -> waiter.request.command.name().equals("xreadgroup"))));
+        if (request.client.isOnSentinelPort) {
+            section("CPU", ProcessInfo.cpu());
+            section("Sentinel", Sentinel.info(request));
+            return CompletableFuture.completedFuture(finish());
+        }
         section("Memory", memory());
         section("Persistence", Map.of("loading", 0, "aof_enabled", 1));
         section("Stats", stats());
@@ -69,9 +74,13 @@ final class ServerInfo {
         section("Cluster", Map.of("cluster_enabled", replication.isCluster() ? 1 : 0));
         return keyspace().thenApply(lines -> {
             section("Keyspace", lines);
-            request.client.collected.require(Math.max(0, text.length() - HEAP_BYTES));
-            return text.toString();
+            return finish();
         });
+    }
+
+    private String finish() {
+        request.client.collected.require(Math.max(0, text.length() - HEAP_BYTES));
+        return text.toString();
     }
 
     private long blockingKeys(Predicate<Waiter> filter) {
@@ -89,7 +98,7 @@ final class ServerInfo {
         String address = request.client.localAddress;
         var server = new LinkedHashMap<String, Object>();
         server.put("redis_version", ServerCommands.REDIS_VERSION);
-        server.put("redis_mode", ReplicationView.of(request).mode());
+        server.put("redis_mode", request.client.isOnSentinelPort ? Sentinel.MODE : ReplicationView.of(request).mode());
         server.put("server_name", "aitta");
         server.put("aitta_node", request.services.node().self().value());
         server.put(

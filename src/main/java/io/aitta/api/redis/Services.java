@@ -22,6 +22,11 @@ record Services(
         Tracking tracking,
         Monitors monitors,
         Statistics statistics) {
+    /** The services for the Sentinel port, whose subscribers get no messages of applications. */
+    Services forSentinelPort() {
+        return new Services(node, permissions, clients, cursors, scripts, steps, Subscriptions.ofSentinelPort(), notifications, tracking, new Monitors(), statistics);
+    }
+
     LimitSettings limits() {
         return node.admission().limits();
     }

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -32,9 +33,18 @@ final class Subscriptions {
 
     private final Map<Kind, Map<ByteString, Set<Subscription>>> byName = new EnumMap<>(Kind.class);
     private final AtomicInteger toKeyspace = new AtomicInteger();
-    private final SubscriberCounts counts;
+    /** Empty on the Sentinel port, whose subscribers PUBLISH must not count. */
+    private final Optional<SubscriberCounts> counts;
 
     Subscriptions(SubscriberCounts counts) {
+        this(Optional.of(counts));
+    }
+
+    static Subscriptions ofSentinelPort() {
+        return new Subscriptions(Optional.empty());
+    }
+
+    private Subscriptions(Optional<SubscriberCounts> counts) {
         this.counts = counts;
         for (var kind : Kind.values()) {
             byName.put(kind, new ConcurrentHashMap<>());
@@ -49,7 +59,7 @@ final class Subscriptions {
         var subscription = new Subscription(client, kind, name, reader);
         client.subscriptionMemory.require(subscription.heapBytes());
         client.subscriptions(kind).put(name, subscription);
-        counts.change(subscription.counted, 1);
+        counts.ifPresent(all -> all.change(subscription.counted, 1));
         toKeyspace.addAndGet(subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX) ? 1 : 0);
         byName.get(kind).compute(name, (same, others) -> {
             Set<Subscription> all = others == null ? ConcurrentHashMap.newKeySet(1) : others;
@@ -60,7 +70,7 @@ final class Subscriptions {
 
     void remove(Subscription subscription) {
         subscription.client.subscriptions(subscription.kind).remove(subscription.name);
-        counts.change(subscription.counted, -1);
+        counts.ifPresent(all -> all.change(subscription.counted, -1));
         subscription.client.subscriptionMemory.add(-subscription.heapBytes());
         toKeyspace.addAndGet(subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX) ? -1 : 0);
         byName.get(subscription.kind).computeIfPresent(subscription.name, (name, all) -> {
@@ -81,7 +91,7 @@ final class Subscriptions {
 
     /** Completes when the scripts on all nodes count the subscriptions as they are now. */
     CompletableFuture<?> counted() {
-        return counts.announced();
+        return counts.isPresent() ? counts.get().announced() : CompletableFuture.completedFuture(null);
     }
 
     /** Whether any subscription may match a keyspace notification. */

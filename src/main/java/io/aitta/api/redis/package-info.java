@@ -25,6 +25,9 @@
  * <p><b>Commands about all nodes</b>, such as {@code CLIENT LIST} and {@code PUBSUB CHANNELS}, are broadcast too, and
  * each node's acknowledgement carries its response ({@code RedisQueries}). {@code WaitCommand} polls the replicas that way.
  *
+ * <p><b>The Sentinel port</b> is the same server with fewer commands ({@code CommandTable.ofSentinel}), and with
+ * {@code Subscriptions} of its own, to which only {@code Sentinel} delivers.
+ *
  * <p><b>Client-side caching.</b> {@code Tracking} follows tables at their primaries ({@code TableFeed}), and invalidates
  * everything when it cannot show for 2 s that it is current.
  *

@@ -29,6 +29,7 @@ import picocli.CommandLine.Option;
         footer = {"  aitta join", "  aitta join --host 10.0.0.4 --data-dir /var/lib/aitta --zone west"})
 final class JoinCommand extends CliCommand {
     private static final int MAX_SEEDS = 3;
+    private static final int USUAL_SENTINEL_PORT = 7405;
     private static final Set<String> LOOPBACK = Set.of("127.0.0.1", "localhost", "::1");
 
     @Option(
@@ -86,6 +87,8 @@ final class JoinCommand extends CliCommand {
         var words = new ArrayList<>(List.of("aitta serve --node-id " + ShellWords.quote(id)));
         words.add("--data-dir " + (dataDir == null ? "DIRECTORY" : ShellWords.quote(dataDir)));
         words.add("--host " + (host == null ? address : ShellWords.quote(host)));
+        boolean hasSentinel =
+                members.stream().anyMatch(node -> !node.getSentinelEndpoint().isEmpty());
         if (here) {
             // All nodes are on one machine, so the default ports are taken.
             int port = members.stream()
@@ -94,7 +97,10 @@ final class JoinCommand extends CliCommand {
                             .orElseThrow()
                     + 9;
             words.add("--grpc-port " + port + " --cluster-port " + (port + 1) + " --replication-port " + (port + 4)
-                    + " --http-port " + (port + 2) + " --redis-port " + (port + 3));
+                    + " --http-port " + (port + 2) + " --redis-port " + (port + 3)
+                    + (hasSentinel ? " --sentinel-port " + (port + 5) : ""));
+        } else if (hasSentinel) {
+            words.add("--sentinel-port " + USUAL_SENTINEL_PORT);
         }
         if (zone != null) {
             words.add("--zone " + ShellWords.quote(zone));

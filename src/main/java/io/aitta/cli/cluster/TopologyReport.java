@@ -277,6 +277,7 @@ final class TopologyReport {
                 + line("clients", node.getGrpcEndpoint())
                 + line("nodes", node.getClusterEndpoint())
                 + line("http", node.getHttpEndpoint())
+                + (node.getSentinelEndpoint().isEmpty() ? "" : line("sentinel", node.getSentinelEndpoint()))
                 + (node.hasExternal() ? line("external", external(node.getExternal())) : "")
                 + line(
                         "replicas",
@@ -301,7 +302,9 @@ final class TopologyReport {
 
     private static String external(ExternalEndpoints endpoints) {
         String redis = endpoints.getRedisEndpoint();
+        String sentinel = endpoints.getSentinelEndpoint();
         return "gRPC " + endpoints.getGrpcEndpoint() + ", HTTP " + endpoints.getHttpEndpoint()
-                + (redis.isEmpty() ? "" : ", Redis " + redis);
+                + (redis.isEmpty() ? "" : ", Redis " + redis)
+                + (sentinel.isEmpty() ? "" : ", Sentinel " + sentinel);
     }
 }

@@ -24,7 +24,8 @@ public record NodePlan(String id, int grpcPort, Path dataDir) {
         CLUSTER("cluster"),
         HTTP("HTTP"),
         REDIS("Redis"),
-        REPLICATION("replication");
+        REPLICATION("replication"),
+        SENTINEL("Sentinel");
 
         /** The port's name in messages. */
         final String use;
@@ -46,7 +47,7 @@ public record NodePlan(String id, int grpcPort, Path dataDir) {
 
     /** Returns one line with the addresses for clients. */
     public String addresses() {
-        return id + ": gRPC " + endpoint() + ", Redis " + HOST + ":" + port(Port.REDIS) + ", dashboard http://" + HOST
+        return id + ": gRPC " + endpoint() + ", Redis " + HOST + ":" + port(Port.REDIS) + ", Sentinel " + HOST + ":" + port(Port.SENTINEL) + ", dashboard http://" + HOST
                 + ":" + port(Port.HTTP);
     }
 

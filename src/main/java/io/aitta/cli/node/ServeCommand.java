@@ -89,6 +89,12 @@ public final class ServeCommand implements Callable<Integer> {
     private Integer redisPort;
 
     @Option(
+            names = "--sentinel-port",
+            paramLabel = "PORT",
+            description = "A port that is only a Redis Sentinel, usually 7405 (default: none).")
+    private Integer sentinelPort;
+
+    @Option(
             names = "--external-host",
             paramLabel = "H",
             description =
@@ -112,6 +118,12 @@ public final class ServeCommand implements Callable<Integer> {
             paramLabel = "PORT",
             description = "The Redis port at --external-host (default: --redis-port).")
     private Integer externalRedisPort;
+
+    @Option(
+            names = "--external-sentinel-port",
+            paramLabel = "PORT",
+            description = "The Sentinel port at --external-host (default: --sentinel-port).")
+    private Integer externalSentinelPort;
 
     @Option(
             names = "--seeds",
@@ -198,10 +210,12 @@ public final class ServeCommand implements Callable<Integer> {
         flags.put("--replication-port", port("--replication-port", replicationPort));
         flags.put("--http-port", port("--http-port", httpPort));
         flags.put("--redis-port", port("--redis-port", redisPort));
+        flags.put("--sentinel-port", port("--sentinel-port", sentinelPort));
         flags.put("--external-host", externalHost);
         flags.put("--external-grpc-port", externalGrpcPort);
         flags.put("--external-http-port", externalHttpPort);
         flags.put("--external-redis-port", externalRedisPort);
+        flags.put("--external-sentinel-port", externalSentinelPort);
         flags.put(
                 "--seeds",
                 seeds.isEmpty() ? null : seeds.stream().map(String::strip).toList());

@@ -11,6 +11,7 @@ import io.aitta.api.ScriptRegistry;
 import io.aitta.common.NodeId;
 import io.aitta.config.LimitSettings;
 import io.aitta.config.RedisSettings;
+import io.aitta.config.SentinelSettings;
 import io.aitta.health.FakeHealth;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
@@ -54,12 +55,17 @@ final class OpenRedisServer implements AutoCloseable {
     }
 
     OpenRedisServer(Topology first, PortSecurity protection, RedisSettings settings, Duration authenticationTimeout) {
+        this(first, protection, settings, new SentinelSettings(OptionalInt.of(0), OptionalInt.empty()), authenticationTimeout);
+    }
+
+    OpenRedisServer(Topology first, PortSecurity protection, RedisSettings settings, SentinelSettings sentinel, Duration authenticationTimeout) {
         topology.publish(first);
         partitions.logs = changes;
         server = RedisServer.open(
                         system,
                         "127.0.0.1",
                         settings,
+                        sentinel,
                         protection,
                         new RedisServer.NodeServices(
                                 new NodeId("n1"),
@@ -80,6 +86,10 @@ final class OpenRedisServer implements AutoCloseable {
 
     RespClient client() {
         return new RespClient(server.address());
+    }
+
+    RespClient sentinelClient() {
+        return new RespClient(server.sentinelAddress().orElseThrow());
     }
 
     @Override

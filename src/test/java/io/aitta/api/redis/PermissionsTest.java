@@ -99,6 +99,17 @@ class PermissionsTest {
     }
 
     @Test
+    void theSentinelPortNeedsATokenAndClosesTheConnectionsOfARevokedOne() throws Exception {
+        try (var sentinel = open.sentinelClient()) {
+            assertThat(sentinel.call("SENTINEL", "masters")).asString().startsWith("-NOAUTH");
+            assertThat(sentinel.call("AUTH", READER)).isEqualTo("OK");
+            assertThat(sentinel.call("SENTINEL", "myid")).isEqualTo(ClusterView.nameOf("n1"));
+            access.replace(tokens(LINES.subList(0, 1)));
+            assertThat(sentinel.isClosed()).isTrue();
+        }
+    }
+
+    @Test
     void invalidationsNeedTheSameTokenAndEndWithIt() throws Exception {
         try (var other = open.client()) {
             other.call("AUTH", WRITER);

@@ -11,6 +11,7 @@ import io.aitta.api.ScriptRegistry;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.config.RedisSettings;
+import io.aitta.config.SentinelSettings;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
@@ -99,6 +100,7 @@ class RedisWriteLimitsTest {
                         open.system,
                         "127.0.0.1",
                         new RedisSettings(true, 0, 8, OptionalInt.empty()),
+SentinelSettings.OFF,
                         PortSecurity.NONE,
                         new RedisServer.NodeServices(
                                 new NodeId("n1"),

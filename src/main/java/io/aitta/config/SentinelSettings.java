@@ -1,0 +1,23 @@
+package io.aitta.config;
+
+import java.util.OptionalInt;
+
+/**
+ * The port that is only a Redis Sentinel; the section {@code aitta.sentinel}. It is open only if the Redis port is.
+ *
+ * @param port 0: any free port; absent: none
+ * @param externalListener a second Sentinel port, whose clients are told the external addresses; see
+ *     {@link RedisSettings#externalListener}
+ */
+public record SentinelSettings(OptionalInt port, OptionalInt externalListener) {
+    public static final SentinelSettings OFF = new SentinelSettings(OptionalInt.empty(), OptionalInt.empty());
+
+    static SentinelSettings read(ConfigSection section, RedisSettings redis) {
+        var externalListener = section.portUnless("off", "external-listener");
+        section.require(
+                externalListener.isEmpty() || redis.externalListener().isPresent(),
+                "external-listener",
+                "set together with aitta.redis.external-listener");
+        return new SentinelSettings(section.listenPortUnless("off", "port"), externalListener);
+    }
+}

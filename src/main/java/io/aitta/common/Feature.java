@@ -24,7 +24,9 @@ public enum Feature {
     /** {@code RedisQuery} in broadcasts, by which CLIENT LIST, PUBSUB CHANNELS, WAIT and others cover all nodes. */
     REDIS_QUERIES(2),
     /** A script's KEYS or SCAN in a sharded table is rejected if its pattern can match keys of other slots. */
-    COMPLETE_SCRIPT_SCANS(2);
+    COMPLETE_SCRIPT_SCANS(2),
+    /** The message by which a cluster invites its absent nodes, so that one with an empty disk rejoins it. */
+    INVITATIONS(2);
 
     private final int version;
 

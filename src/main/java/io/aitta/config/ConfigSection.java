@@ -54,7 +54,8 @@ public final class ConfigSection {
         String right = "a port from " + min + " to 65,535, or " + word;
         return string(key).equals(word)
                 ? OptionalInt.empty()
-                : OptionalInt.of(between(min, 65_535L, key, right, root::getLong).intValue());
+                : OptionalInt.of(
+                        between(min, 65_535L, key, right, root::getLong).intValue());
     }
 
     public double number(String key, double min, double max) {

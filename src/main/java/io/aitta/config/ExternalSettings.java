@@ -12,7 +12,8 @@ import java.util.OptionalInt;
  *
  * @param grpcPort absent: the port on which the node listens. The same holds for the others
  */
-public record ExternalSettings(String host, OptionalInt grpcPort, OptionalInt httpPort, OptionalInt redisPort, OptionalInt sentinelPort) {
+public record ExternalSettings(
+        String host, OptionalInt grpcPort, OptionalInt httpPort, OptionalInt redisPort, OptionalInt sentinelPort) {
     /** Empty if the node has no external address. */
     static Optional<ExternalSettings> read(ConfigSection section) {
         if (section.string("host").isEmpty()) {
@@ -29,7 +30,7 @@ public record ExternalSettings(String host, OptionalInt grpcPort, OptionalInt ht
                 section.portUnless("auto", "grpc-port"),
                 section.portUnless("auto", "http-port"),
                 section.portUnless("auto", "redis-port"),
- section.portUnless("auto", "sentinel-port")));
+                section.portUnless("auto", "sentinel-port")));
     }
 
     /**

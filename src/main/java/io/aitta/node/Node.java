@@ -47,6 +47,8 @@ import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.ClusterFile;
 import io.aitta.orchestrator.ClusterJoiner;
 import io.aitta.orchestrator.Downing;
+import io.aitta.orchestrator.IncomingCalls;
+import io.aitta.orchestrator.Inviter;
 import io.aitta.orchestrator.Orchestrator;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorSettings;
@@ -79,12 +81,14 @@ import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.partition.transport.PeerConnections;
 import io.aitta.partition.watch.ChangeTails;
+import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.BindAddressValidator;
 import io.aitta.security.Security;
 import io.aitta.storage.journal.Journal;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.rules.RejoinRules;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -128,12 +132,18 @@ final class Node implements AutoCloseable {
 
         Map<String, Object> asSettings() {
             return Map.of(
-                    "aitta.grpc.port", grpc,
-                    "aitta.node.cluster-port", cluster,
-                    "aitta.node.replication-port", replication,
-                    "aitta.http.port", http,
-                    "aitta.redis.port", redis,
- "aitta.sentinel.port", sentinel.isPresent() ? Integer.toString(sentinel.getAsInt()) : "off");
+                    "aitta.grpc.port",
+                    grpc,
+                    "aitta.node.cluster-port",
+                    cluster,
+                    "aitta.node.replication-port",
+                    replication,
+                    "aitta.http.port",
+                    http,
+                    "aitta.redis.port",
+                    redis,
+                    "aitta.sentinel.port",
+                    sentinel.isPresent() ? Integer.toString(sentinel.getAsInt()) : "off");
         }
     }
 
@@ -200,6 +210,7 @@ final class Node implements AutoCloseable {
     private boolean hasOrphanedBinlogs;
 
     private HealthMonitor monitor;
+    private IncomingCalls incomingCalls;
     private TopologyPlacements placements;
     private TopologyView view;
     private NodeAgentClient agents;
@@ -270,7 +281,9 @@ final class Node implements AutoCloseable {
                 cluster.peers().port(),
                 servers.http().address().getPort(),
                 servers.redis().map(server -> server.address().getPort()).orElse(0),
-                servers.redis().flatMap(RedisServer::sentinelAddress).stream().mapToInt(InetSocketAddress::getPort).findAny());
+                servers.redis().flatMap(RedisServer::sentinelAddress).stream()
+                        .mapToInt(InetSocketAddress::getPort)
+                        .findAny());
         registerProbes(sections.health(), storage.journal(), disk);
         joinCluster(cluster, forcing);
         startOrchestrator(sections.orchestrator(), cluster.file(), routing.router(), services.host());
@@ -310,6 +323,7 @@ final class Node implements AutoCloseable {
                 (Integer) Cluster.get(system).selfMember().address().port().get();
         var addresses = RememberedAddresses.load(self, settings.node(), clusterPort, view.current(), clusterFile);
         monitor = monitorHealth(healthSettings, storage.journalDisk());
+        listenForCalls(clusterFile, peers, addresses, probe);
         placements = new TopologyPlacements(
                 view::current,
                 view::onDisk,
@@ -317,6 +331,27 @@ final class Node implements AutoCloseable {
                 clusterFile.knownCluster(),
                 Rebuild.lastIn(directory.path()).map(Rebuild::terms).orElse(Map.of()));
         return new ClusterParts(clusterFile, peers, clusterPort, addresses, probe);
+    }
+
+    /** Runs early, so that the rest of the startup counts as time in which no cluster has called this node. */
+    private void listenForCalls(
+            ClusterFile file, PeerConnections peers, RememberedAddresses addresses, PortProbe probe) {
+        incomingCalls = new IncomingCalls(
+                self,
+                IncomingCalls.Identity.of(settings.node()),
+                file.knownCluster().map(KnownCluster::clusterId).orElse(""),
+                view::current,
+                () -> monitor.members().size(),
+                System::nanoTime);
+        peers.onRejected(greeting -> {
+            if (greeting.getClusterVersion() > 0) {
+                incomingCalls.dialed(
+                        new NodeId(greeting.getFromNode()), greeting.getHost(), new NodeId(greeting.getToNode()));
+            }
+        });
+        spawn(
+                Inviter.create(new Inviter.Parts(self, view::current, addresses.forgotten(), probe, incomingCalls)),
+                Inviter.NAME);
     }
 
     private RoutingParts startRouting(PeerConnections peers, RememberedAddresses addresses) {
@@ -408,7 +443,8 @@ final class Node implements AutoCloseable {
                         disk::bytesAboveReserve,
                         metrics,
                         gauges,
-                        security::certificates)),
+                        security::certificates,
+                        this::membership)),
                 NodeAgent.NAME);
         agents = new NodeAgentClient(self, routing.calls());
         replicas.stalls().start(self, system, storage.journal()::busyNanos, StallDetector.LIMIT);
@@ -420,6 +456,13 @@ final class Node implements AutoCloseable {
         var host = spawn(ReplicaHost.create(context, routing.entities()), "replica-host");
         opened(view.subscribeOnDisk(topology -> host.tell(ReplicaHost.Review.INSTANCE)));
         return new ReplicaServices(host, admission, gauges);
+    }
+
+    private MembershipReport membership() {
+        return MembershipReport.newBuilder()
+                .addAllSeeds(settings.node().seeds())
+                .setConflict(incomingCalls.conflict().orElse(""))
+                .build();
     }
 
     /** Opens the gRPC, Redis and HTTP ports. */
@@ -493,8 +536,8 @@ final class Node implements AutoCloseable {
             ActorSystem<Void> clients, Security security, RedisServer.NodeServices node) {
         return Optional.of(settings.redis())
                 .filter(RedisSettings::enabled)
-                .map(redis ->
-                        await(RedisServer.open(clients, settings.node().bind(), redis, settings.sentinel(), security.protection(), node)));
+                .map(redis -> await(RedisServer.open(
+                        clients, settings.node().bind(), redis, settings.sentinel(), security.protection(), node)));
     }
 
     private HttpServer openHttp(Security security, AdmissionControl admission, GrpcServer grpc) {
@@ -519,7 +562,10 @@ final class Node implements AutoCloseable {
         var probes = new NodeProbes(() -> state(cluster, journal, disk), healthSettings);
         health.startedUnless(probes::startupProblem);
         Supplier<Optional<String>> readiness = () -> {
-            var problem = probes.readinessProblem().or(this::releaseProblem).or(this::missingReplica);
+            var problem = probes.readinessProblem()
+                    .or(this::releaseProblem)
+                    .or(this::missingReplica)
+                    .or(incomingCalls::readinessProblem);
             if (problem.isEmpty()) {
                 isRejoining = false;
             }
@@ -597,6 +643,7 @@ final class Node implements AutoCloseable {
                                 cluster.addresses().contacts(),
                                 settings.node().waitForPeers(),
                                 cluster.probe(),
+                                incomingCalls,
                                 forcing.isPresent()),
                         cluster.file().knownCluster(),
                         view,
@@ -793,8 +840,9 @@ final class Node implements AutoCloseable {
      * node.
      */
     private <T> ActorRef<T> spawn(Behavior<T> behavior, String name) {
-        String dispatcher =
-                name.equals(ClusterJoiner.NAME) ? "pekko.actor.default-dispatcher" : ReplicaContext.BULK_DISPATCHER;
+        String dispatcher = name.equals(ClusterJoiner.NAME) || name.equals(Inviter.NAME)
+                ? "pekko.actor.default-dispatcher"
+                : ReplicaContext.BULK_DISPATCHER;
         return CriticalActors.watched(
                 system,
                 Adapter.spawn(

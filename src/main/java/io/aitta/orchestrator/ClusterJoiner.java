@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.AddressFromURIString;
@@ -41,6 +42,8 @@ import org.slf4j.Logger;
  * Brings a node into its cluster when it starts, by the rules of {@link SeedElection}, and then responds to other nodes
  * that look for the cluster. While the cluster lacks most of the known nodes, it continues to look for them, because
  * they may have formed it elsewhere. On every node it must run under the user guardian with the name {@link #NAME}.
+ *
+ * <p>A node without data begins no cluster while an existing one calls it, and joins that one instead ({@link IncomingCalls}).
  *
  * <p>A node that is to force a new cluster first looks for its old one in the same way, and joins nothing. The members of a
  * forced cluster tell nodes of the former one that it was replaced.
@@ -97,6 +100,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             Collection<String> lastSeen,
             Duration waitForPeers,
             PortProbe probe,
+            IncomingCalls calls,
             boolean isToForce) {}
 
     /** Receives the progress of joining. Called on the joiner's thread. */
@@ -145,6 +149,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     private long lastJoined;
     private boolean hasJoined;
     private boolean isOver;
+    private boolean hasConflict;
 
     /**
      * @param known the cluster that the node remembers
@@ -204,7 +209,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     }
 
     /** The address as HOST:PORT, like the seeds. */
-    private static String textOf(Address address) {
+    static String textOf(Address address) {
         String text = address.hostPort();
         return text.substring(text.indexOf('@') + 1);
     }
@@ -310,6 +315,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         if (isOver) {
             return this;
         }
+        checkForSecondCluster();
+        if (isOver) {
+            return this;
+        }
         if (isMember()) {
             hasJoined = true;
             if (now() - lastAsked > ASK_AS_MEMBER_NANOS && !hasMajority()) {
@@ -336,9 +345,24 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         return this;
     }
 
+    private void checkForSecondCluster() {
+        var conflict = search.calls().conflict();
+        if (!hasConflict) {
+            conflict.ifPresent(log()::error);
+        }
+        hasConflict = conflict.isPresent();
+        search.calls().reasonToStop().ifPresent(reason -> {
+            isOver = true;
+            listener.rejected(reason);
+        });
+    }
+
     private void carryOut(Step step) {
+        var reasonNotToBegin = search.calls().reasonNotToBegin();
         if (step instanceof Step.Wait wait) {
             listener.waits(wait.why());
+        } else if (step instanceof Step.Begin && reasonNotToBegin.isPresent()) {
+            listener.waits(reasonNotToBegin.get());
         } else if (step instanceof Step.Begin && search.isToForce()) {
             isOver = true;
             listener.mayForce();
@@ -437,7 +461,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         lastAsked = now();
         lastVote = election.vote();
         var members = members();
-        election.contacts().stream()
+        Stream.concat(election.contacts().stream(), search.calls().addressToJoin().stream())
+                .distinct()
                 .filter(address -> !members.containsKey(address))
                 .forEach(address -> tell(address, true));
         if (now() - lastProbed >= PROBE_AGAIN_NANOS) {

@@ -17,6 +17,7 @@
  * <h2>Where things are decided</h2>
  *
  * <ul>
+ *   <li>What a node does when a cluster that it does not know calls it: {@code IncomingCalls}. {@code Inviter} makes the calls.
  *   <li>Whether a node may start at a new address: {@code RememberedAddresses}.
  *   <li>Whether a node's release fits the cluster version: {@code Release}. It is asked for the data directory
  *       ({@code ClusterVersionFile}), before joining ({@code ClusterJoiner}), on registration ({@code NodeRules}), for each

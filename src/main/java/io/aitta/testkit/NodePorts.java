@@ -20,7 +20,8 @@ public record NodePorts(int grpc, int cluster, int replication, int http, int re
             new AtomicInteger(ThreadLocalRandom.current().nextInt(COUNT));
 
     static NodePorts free(String host) {
-        return new NodePorts(freePort(host), freePort(host), freePort(host), freePort(host), freePort(host), freePort(host));
+        return new NodePorts(
+                freePort(host), freePort(host), freePort(host), freePort(host), freePort(host), freePort(host));
     }
 
     private static int freePort(String host) {
@@ -45,6 +46,6 @@ public record NodePorts(int grpc, int cluster, int replication, int http, int re
                 "--replication-port=" + replication,
                 "--http-port=" + http,
                 "--redis-port=" + redis,
-"--sentinel-port=" + sentinel);
+                "--sentinel-port=" + sentinel);
     }
 }

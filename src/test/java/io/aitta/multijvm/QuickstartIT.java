@@ -42,8 +42,9 @@ class QuickstartIT {
             var result = quickstart.feed("set greeting hello\nget greeting\n").result();
             assertThat(result.out()).as(result.err()).isEqualTo("OK\nhello\n");
             assertThat(result.err())
-                    .contains("n3: gRPC 127.0.0.1:%d, Redis 127.0.0.1:%d, Sentinel 127.0.0.1:%d, dashboard http://127.0.0.1:%d\n"
-                            .formatted(port + 20, port + 23, port + 25, port + 22));
+                    .contains(
+                            "n3: gRPC 127.0.0.1:%d, Redis 127.0.0.1:%d, Sentinel 127.0.0.1:%d, dashboard http://127.0.0.1:%d\n"
+                                    .formatted(port + 20, port + 23, port + 25, port + 22));
             assertThat(result.status()).isZero();
             assertThat(processes).noneMatch(ProcessHandle::isAlive);
             assertThat(dataOf(result.err())).doesNotExist();

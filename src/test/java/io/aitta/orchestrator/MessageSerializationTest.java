@@ -71,6 +71,7 @@ class MessageSerializationTest {
     void aGreetingRoundTrips() {
         var announcement = new SeedElection.Announcement(new NodeId("n1"), "a:1", "c", "a:1", 2, "a:1", 5, 4);
         survives(new ClusterJoiner.Greeting(announcement, true, 7404, 1, 2, true, List.of("former")));
+        survives(new Inviter.Invitation(new NodeId("n1"), new NodeId("n2"), "b:1", "c", true));
     }
 
     @Test

@@ -59,7 +59,9 @@ class AittaExtensionTest {
                 aitta.sentinelAddress().getHostString(), aitta.sentinelAddress().getPort(), 30_000)) {
             assertThat(sentinel.info("server")).contains("redis_mode:sentinel");
             assertThat(sentinel.sentinelGetMasterAddrByName("mymaster"))
-                    .containsExactly(aitta.redisAddress().getHostString(), "" + aitta.redisAddress().getPort());
+                    .containsExactly(
+                            aitta.redisAddress().getHostString(),
+                            "" + aitta.redisAddress().getPort());
         }
     }
 

@@ -49,6 +49,7 @@ import io.aitta.topology.reconciler.SplitPolicy;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -79,6 +80,7 @@ final class CheckRules {
 
     private static final long MIB = 1 << 20;
     private static final double LOW_DISK = 0.05;
+    private static final int SUGGESTED_SEEDS = 3;
 
     /** How long a move may wait for a known reason, such as a node that restarts, before it counts as a problem. */
     private static final long MOVE_MAY_WAIT_MILLIS = 60_000;
@@ -134,6 +136,7 @@ final class CheckRules {
         var minority = MinorityView.of(cluster.topology(), cluster::isReached);
         minority.ifPresentOrElse(this::minority, this::settled);
         eachDisk(this::fullDisk);
+        cluster.reports().nodes().forEach(this::secondCluster);
         cluster.vitals().forEach(vitals -> certificates(vitals, withAdvice));
         if (withAdvice) {
             eachDisk(this::lowDisk);
@@ -165,6 +168,7 @@ final class CheckRules {
         upgrade();
         cluster.topology().tables().forEach(this::splits);
         cluster.reports().nodes().forEach(this::expiry);
+        cluster.reports().nodes().forEach(this::seeds);
         cluster.topology().lastBackup().ifPresent(this::backup);
     }
 
@@ -222,6 +226,32 @@ final class CheckRules {
                     case ISOLATED, REMOVED, REJOINING -> "";
                 };
         add(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, fault.message() + advice).setNode(node.value());
+    }
+
+    private void secondCluster(NodeId node, NodeReport report) {
+        String conflict = report.getMembership().getConflict();
+        if (!conflict.isEmpty()) {
+            add(CHECK_VERDICT_CRITICAL, CHECK_KIND_NODE, conflict).setNode(node.value());
+        }
+    }
+
+    /** This leaves the verdict alone, because the node still rejoins if another node runs and reaches it. */
+    private void seeds(NodeId node, NodeReport report) {
+        List<String> others = cluster.topology().nodes().stream()
+                .filter(other -> !other.id().equals(node) && other.hasAddress() && !other.isDeclaredLost())
+                .map(other -> other.message().getClusterEndpoint())
+                .toList();
+        if (report.hasMembership()
+                && !others.isEmpty()
+                && Collections.disjoint(others, report.getMembership().getSeedsList())) {
+            about(
+                    CHECK_VERDICT_HEALTHY,
+                    CHECK_KIND_NODE,
+                    node.value(),
+                    "was started without another node of this cluster among its seeds. If it loses its disk while the"
+                            + " others are down, it cannot find them, and may bootstrap a second cluster. For its next start, add to --seeds: "
+                            + others.stream().limit(SUGGESTED_SEEDS).collect(Collectors.joining(",")));
+        }
     }
 
     private void draining(String node) {

@@ -100,7 +100,7 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
                         .clearClusterEndpoint()
                         .clearHttpEndpoint()
                         .clearRedisEndpoint()
-.clearSentinelEndpoint()
+                        .clearSentinelEndpoint()
                         .clearExternal()
                         .build()
                 : node;

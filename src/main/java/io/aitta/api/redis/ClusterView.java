@@ -82,12 +82,18 @@ final class ClusterView {
     }
 
     static Optional<Member> member(Node node, boolean isExternal) {
-        return at(node, isExternal && node.hasExternal() ? node.getExternal().getRedisEndpoint() : node.getRedisEndpoint());
+        return at(
+                node,
+                isExternal && node.hasExternal() ? node.getExternal().getRedisEndpoint() : node.getRedisEndpoint());
     }
 
     /** The node with the address of its Sentinel port; empty if it has none. */
     static Optional<Member> sentinel(Node node, boolean isExternal) {
-        return at(node, isExternal && node.hasExternal() ? node.getExternal().getSentinelEndpoint() : node.getSentinelEndpoint());
+        return at(
+                node,
+                isExternal && node.hasExternal()
+                        ? node.getExternal().getSentinelEndpoint()
+                        : node.getSentinelEndpoint());
     }
 
     private static Optional<Member> at(Node node, String endpoint) {

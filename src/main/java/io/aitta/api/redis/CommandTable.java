@@ -18,7 +18,21 @@ import java.util.TreeMap;
  */
 final class CommandTable {
     private static final Set<String> OF_SENTINEL = Set.of(
-            "acl", "auth", "client", "command", "hello", "info", "ping", "psubscribe", "punsubscribe", "quit", "reset", "role", "sentinel", "subscribe", "unsubscribe");
+            "acl",
+            "auth",
+            "client",
+            "command",
+            "hello",
+            "info",
+            "ping",
+            "psubscribe",
+            "punsubscribe",
+            "quit",
+            "reset",
+            "role",
+            "sentinel",
+            "subscribe",
+            "unsubscribe");
 
     private final Map<String, Command> commands = new TreeMap<>();
 

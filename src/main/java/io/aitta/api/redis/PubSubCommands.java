@@ -27,8 +27,8 @@ final class PubSubCommands {
     static Plan publish(Request request) {
         var message = Broadcast.newBuilder()
                 .setTable(request.client.table)
-                .setPublication(
-                        Publications.of(request, request.client.table, request.services.limits().valueBytes()));
+                .setPublication(Publications.of(
+                        request, request.client.table, request.services.limits().valueBytes()));
         // Now, because a transaction sends its messages after the commit, when it can no longer be rejected.
         request.services.node().broadcaster().requireCapacity();
         return new Plan.Async(() -> send(request, message));

@@ -130,7 +130,12 @@ public final class RedisServer {
      * @return the open port; fails with a {@link ConfigException} that says why the port cannot be opened
      */
     public static CompletionStage<RedisServer> open(
-            ActorSystem<?> system, String host, RedisSettings settings, SentinelSettings sentinel, PortSecurity protection, NodeServices node) {
+            ActorSystem<?> system,
+            String host,
+            RedisSettings settings,
+            SentinelSettings sentinel,
+            PortSecurity protection,
+            NodeServices node) {
         var clients = new Clients(FileDescriptorLimit.forClients(settings.connections()));
         var tasks = new Tasks(system);
         var subscriptions = new Subscriptions(node.pubSub().subscribers());
@@ -181,7 +186,8 @@ public final class RedisServer {
         return forData.bind(Port.REDIS, OptionalInt.of(settings.port()), hasOneSide, bindings)
                 .thenCompose(bound -> forData.bind(Port.EXTERNAL_REDIS, settings.externalListener(), true, bindings))
                 .thenCompose(bound -> forSentinel.bind(Port.SENTINEL, sentinel.port(), hasOneSide, bindings))
-                .thenCompose(bound -> forSentinel.bind(Port.EXTERNAL_SENTINEL, sentinel.externalListener(), true, bindings))
+                .thenCompose(
+                        bound -> forSentinel.bind(Port.EXTERNAL_SENTINEL, sentinel.externalListener(), true, bindings))
                 .thenApply(bound -> new RedisServer(bindings, connections, clients));
     }
 
@@ -200,7 +206,8 @@ public final class RedisServer {
          * @param number absent: the port stays closed
          * @param isExternal see {@link Client#isExternal}
          */
-        CompletionStage<Void> bind(Port port, OptionalInt number, boolean isExternal, Map<Port, ServerBinding> bindings) {
+        CompletionStage<Void> bind(
+                Port port, OptionalInt number, boolean isExternal, Map<Port, ServerBinding> bindings) {
             return number.isEmpty()
                     ? CompletableFuture.completedFuture(null)
                     : bind(number.getAsInt(), port.setting, isExternal).thenAccept(bound -> bindings.put(port, bound));

@@ -62,7 +62,8 @@ final class Sentinel {
             var message = Publication.newBuilder()
                     .setChannel(ReservedChannels.SWITCH_MASTER)
                     .setPayload(ByteString.copyFromUtf8(text));
-            subscriptions.forEach(ofPort -> ofPort.deliver(Subscriptions.NO_TABLE, message.build(), client -> client.isExternal == to.isExternal()));
+            subscriptions.forEach(ofPort -> ofPort.deliver(
+                    Subscriptions.NO_TABLE, message.build(), client -> client.isExternal == to.isExternal()));
         }
     }
 
@@ -94,7 +95,8 @@ final class Sentinel {
                 masters.put(
                         "master" + masters.size(),
                         "name=" + name + ",status=" + (routing.isCutOff() ? "sdown" : "ok") + ",address="
-                                + view.master().endpoint() + ",slaves=" + view.replicas().size() + ",sentinels=" + sentinels);
+                                + view.master().endpoint() + ",slaves="
+                                + view.replicas().size() + ",sentinels=" + sentinels);
             }
         });
         var lines = new LinkedHashMap<String, Object>();

@@ -98,7 +98,11 @@ final class ServerInfo {
         String address = request.client.localAddress;
         var server = new LinkedHashMap<String, Object>();
         server.put("redis_version", ServerCommands.REDIS_VERSION);
-        server.put("redis_mode", request.client.isOnSentinelPort ? Sentinel.MODE : ReplicationView.of(request).mode());
+        server.put(
+                "redis_mode",
+                request.client.isOnSentinelPort
+                        ? Sentinel.MODE
+                        : ReplicationView.of(request).mode());
         server.put("server_name", "aitta");
         server.put("aitta_node", request.services.node().self().value());
         server.put(

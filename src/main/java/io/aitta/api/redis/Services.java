@@ -24,7 +24,18 @@ record Services(
         Statistics statistics) {
     /** The services for the Sentinel port, whose subscribers get no messages of applications. */
     Services forSentinelPort() {
-        return new Services(node, permissions, clients, cursors, scripts, steps, Subscriptions.ofSentinelPort(), notifications, tracking, new Monitors(), statistics);
+        return new Services(
+                node,
+                permissions,
+                clients,
+                cursors,
+                scripts,
+                steps,
+                Subscriptions.ofSentinelPort(),
+                notifications,
+                tracking,
+                new Monitors(),
+                statistics);
     }
 
     LimitSettings limits() {

@@ -23,7 +23,8 @@ import picocli.CommandLine.Option;
             "Prints the command that starts another node of this cluster.",
             "A node joins when it is started with the addresses of nodes in the cluster. It is "
                     + "registered within seconds and gets replicas automatically. This command itself changes "
-                    + "nothing."
+                    + "nothing.",
+            "Afterwards, the seeds of every node should name other nodes, also those of the node that began the cluster."
         },
         footerHeading = "JSON: {\"node_id\",\"seeds\":[\"host:port\"],\"command\"}",
         footer = {"  aitta join", "  aitta join --host 10.0.0.4 --data-dir /var/lib/aitta --zone west"})
@@ -75,8 +76,17 @@ final class JoinCommand extends CliCommand {
         return print(
                 () -> "On the new machine, start a node:\n\n  " + command
                         + "\n\nIt appears in 'aitta node list' within seconds and gets replicas automatically;"
-                        + " 'aitta migrations --follow' shows the progress.\n",
+                        + " 'aitta migrations --follow' shows the progress.\n"
+                        + adviceOnSeeds(members),
                 () -> json.put("command", command));
+    }
+
+    /** The first node of a cluster that has grown from one has no seeds, and nothing else would tell its operator. */
+    private static String adviceOnSeeds(List<Node> members) {
+        String existing = members.size() == 1 ? "node " + members.get(0).getId() : "each existing node";
+        return "\nThen add the new node's cluster address, which 'aitta node describe' shows, to --seeds of " + existing
+                + ". This needs no restart now. A node that loses its disk finds the cluster through its seeds, and 'aitta"
+                + " check' reports a node whose seeds name no other node.\n";
     }
 
     private String command(String id, List<Node> members, List<Node> seeds) {

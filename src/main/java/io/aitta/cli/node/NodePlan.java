@@ -47,8 +47,8 @@ public record NodePlan(String id, int grpcPort, Path dataDir) {
 
     /** Returns one line with the addresses for clients. */
     public String addresses() {
-        return id + ": gRPC " + endpoint() + ", Redis " + HOST + ":" + port(Port.REDIS) + ", Sentinel " + HOST + ":" + port(Port.SENTINEL) + ", dashboard http://" + HOST
-                + ":" + port(Port.HTTP);
+        return id + ": gRPC " + endpoint() + ", Redis " + HOST + ":" + port(Port.REDIS) + ", Sentinel " + HOST + ":"
+                + port(Port.SENTINEL) + ", dashboard http://" + HOST + ":" + port(Port.HTTP);
     }
 
     int clusterPort() {

@@ -14,6 +14,7 @@ import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.SnapshotLimits;
 import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.NodeSample;
@@ -123,7 +124,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             LongSupplier bytesAboveReserve,
             Metrics metrics,
             Supplier<LoadReport> holdings,
-            Supplier<List<CertificateExpiry>> certificates) {}
+            Supplier<List<CertificateExpiry>> certificates,
+            Supplier<MembershipReport> membership) {}
 
     private final Parts node;
     private final NodeId self;
@@ -253,6 +255,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         NodeQuery query = ask.query();
         var report = NodeReport.newBuilder()
                 .setVitals(vitals())
+                .setMembership(node.membership().get())
                 .setCorrupt(replicas.corruption().isFound());
         putExpiryLags(report);
         putReplicas(report, query);

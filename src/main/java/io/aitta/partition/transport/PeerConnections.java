@@ -94,6 +94,7 @@ public final class PeerConnections implements AutoCloseable {
     private Consumer<MessageBatch> receiver;
 
     private volatile DataConnections data;
+    private volatile Consumer<PeerGreeting> rejectionListener = greeting -> {};
 
     private volatile Thread acceptor;
     private volatile boolean isClosed;
@@ -139,6 +140,15 @@ public final class PeerConnections implements AutoCloseable {
         data = new DataConnections(
                 health.self(), health.process(), node -> Optional.ofNullable(outbound.get(node)), consumers, heapBytes);
         return data;
+    }
+
+    /**
+     * Sets who is told of the greetings that are not accepted. They have passed the TLS handshake, if there is one.
+     *
+     * @param listener called on several threads; must not block
+     */
+    public void onRejected(Consumer<PeerGreeting> listener) {
+        rejectionListener = listener;
     }
 
     private void withData(Consumer<DataConnections> action) {
@@ -312,6 +322,7 @@ public final class PeerConnections implements AutoCloseable {
             var secured = tls.isPresent() ? tls.get().accepted(socket) : socket;
             var greeting = readGreeting(new DataInputStream(secured.getInputStream()));
             if (!isAcceptable(greeting)) {
+                rejectionListener.accept(greeting);
                 return;
             }
             requireCommonVersion(greeting);

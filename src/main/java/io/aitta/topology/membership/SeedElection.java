@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
  * that it has heard of, and tells the others. A node starts it when it has the votes of a majority, including its own.
  * If it remembers a cluster, this is a majority of the cluster's nodes, otherwise a majority of itself and its seeds.
  * Any two majorities have a node in common, and each node votes for one node at a time. A node that hears of a running
- * cluster joins it instead.
+ * cluster joins it instead, and one without a cluster waits for any node that remembers one.
  *
  * <p>A minority of a remembered cluster starts it too. It can serve EVENTUAL reads, and allows forced recovery, and nodes
  * that come later join it. But two parts can only merge by a restart of one ({@link #isBetter}), so silence alone is not
@@ -218,6 +218,13 @@ public final class SeedElection {
         if (running.isPresent()) {
             restartWait();
             return new Step.Join(running.get().address());
+        }
+        var withData = announcements().stream()
+                .filter(other -> cluster.isEmpty() && !other.cluster().isEmpty())
+                .findFirst();
+        if (withData.isPresent()) {
+            return new Step.Wait("node " + withData.get().address() + " is about to resume the cluster "
+                    + withData.get().cluster());
         }
         updateVote(now);
         if (!vote.equals(address)) {

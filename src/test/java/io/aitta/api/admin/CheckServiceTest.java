@@ -203,6 +203,28 @@ class CheckServiceTest {
     }
 
     @Test
+    void aNodeWhoseSeedsNameNoOtherNodeIsMentionedWithoutChangingTheVerdict() {
+        var addresses = view.current().nodes().stream()
+                .map(node -> node.message().getClusterEndpoint())
+                .toList();
+        nodes.report(new NodeId("n001"), report -> report.getMembershipBuilder().addSeeds(addresses.get(0)));
+        nodes.report(new NodeId("n002"), report -> report.getMembershipBuilder().addSeeds(addresses.get(0)));
+        var finding = onlyFinding();
+        assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_HEALTHY);
+        assertThat(finding.getMessage())
+                .startsWith("node n001 was started without another node of this cluster among its seeds")
+                .endsWith("add to --seeds: " + addresses.get(1) + "," + addresses.get(2));
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    @Test
+    void aNodeThatAnotherClusterExpectsIsCritical() {
+        nodes.report(new NodeId("n002"), report -> report.getMembershipBuilder().setConflict("two clusters"));
+        assertThat(check(ONE_LOOK_MILLIS).getVerdict()).isEqualTo(CheckVerdict.CHECK_VERDICT_CRITICAL);
+        assertThat(beforeRestart()).containsExactly("two clusters");
+    }
+
+    @Test
     void anOldBackupIsMentionedWithoutChangingTheVerdict() {
         recordBackupOfHoursAgo(25);
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList()).isEmpty();

@@ -55,10 +55,20 @@ final class OpenRedisServer implements AutoCloseable {
     }
 
     OpenRedisServer(Topology first, PortSecurity protection, RedisSettings settings, Duration authenticationTimeout) {
-        this(first, protection, settings, new SentinelSettings(OptionalInt.of(0), OptionalInt.empty()), authenticationTimeout);
+        this(
+                first,
+                protection,
+                settings,
+                new SentinelSettings(OptionalInt.of(0), OptionalInt.empty()),
+                authenticationTimeout);
     }
 
-    OpenRedisServer(Topology first, PortSecurity protection, RedisSettings settings, SentinelSettings sentinel, Duration authenticationTimeout) {
+    OpenRedisServer(
+            Topology first,
+            PortSecurity protection,
+            RedisSettings settings,
+            SentinelSettings sentinel,
+            Duration authenticationTimeout) {
         topology.publish(first);
         partitions.logs = changes;
         server = RedisServer.open(

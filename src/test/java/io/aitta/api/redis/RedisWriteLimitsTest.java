@@ -100,7 +100,7 @@ class RedisWriteLimitsTest {
                         open.system,
                         "127.0.0.1",
                         new RedisSettings(true, 0, 8, OptionalInt.empty()),
-SentinelSettings.OFF,
+                        SentinelSettings.OFF,
                         PortSecurity.NONE,
                         new RedisServer.NodeServices(
                                 new NodeId("n1"),

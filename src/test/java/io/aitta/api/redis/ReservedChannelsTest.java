@@ -33,7 +33,9 @@ class ReservedChannelsTest extends RedisNodeFixture {
 
         for (String publish : List.of("PUBLISH", "SPUBLISH")) {
             assertThat(client.call(publish, channel, "forged")).asString().contains(error);
-            assertThat(client.call("EVAL", SCRIPT, "0", publish, channel)).asString().contains(error);
+            assertThat(client.call("EVAL", SCRIPT, "0", publish, channel))
+                    .asString()
+                    .contains(error);
             send(client, "MULTI", "SET key 1", publish + " " + channel + " forged");
             expect(client, "OK", "QUEUED", "QUEUED");
             assertThat(client.call("EXEC")).asString().contains(error);

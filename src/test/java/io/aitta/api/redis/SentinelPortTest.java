@@ -90,11 +90,17 @@ class SentinelPortTest {
 
     @Test
     void noCommandReachesKeysOrChannelsOfApplications() {
-        for (String command : List.of("GET a", "SET a 1", "PUBLISH a 1", "SELECT 0", "EVAL return 0", "MULTI", "MONITOR")) {
+        for (String command :
+                List.of("GET a", "SET a 1", "PUBLISH a 1", "SELECT 0", "EVAL return 0", "MULTI", "MONITOR")) {
             assertThat(sentinel.call(command.split(" "))).as(command).asString().startsWith("-ERR unknown command");
         }
-        assertThat(sentinel.call("CLIENT", "TRACKING", "ON", "BCAST")).asString().contains("no keys to track");
-        assertThat(sentinel.call("COMMAND", "LIST")).asList().contains("sentinel").doesNotContain("get");
+        assertThat(sentinel.call("CLIENT", "TRACKING", "ON", "BCAST"))
+                .asString()
+                .contains("no keys to track");
+        assertThat(sentinel.call("COMMAND", "LIST"))
+                .asList()
+                .contains("sentinel")
+                .doesNotContain("get");
     }
 
     @Test

@@ -466,7 +466,9 @@ class LiveCommandsTest extends SingleNodeFixture {
                 .contains("--host 127.0.0.1")
                 .contains(
                         "--grpc-port 7410 --cluster-port 7411 --replication-port 7414 --http-port 7412 --redis-port 7413")
-                .contains("--node-id n2");
+                .contains("--node-id n2")
+                .contains("add the new node's cluster address", "to --seeds of node n1")
+                .doesNotContain("--sentinel-port");
         String command = here.lines()
                 .filter(line -> line.startsWith("  "))
                 .map(String::strip)
@@ -492,6 +494,17 @@ class LiveCommandsTest extends SingleNodeFixture {
                 .contains(
                         "--grpc-port 7413 --cluster-port 7414 --replication-port 7417 --http-port 7415 --redis-port 7416")
                 .contains("--seeds 127.0.0.1:7401,127.0.0.1:7404\n");
+    }
+
+    @Test
+    void aNewNodeGetsASentinelPortIfTheOthersHaveOne() {
+        proxy.stub(
+                ListNodesRequest.class,
+                ListNodesResponse.newBuilder()
+                        .addNodes(local("n1", 7401).toBuilder().setSentinelEndpoint("127.0.0.1:7405"))
+                        .build());
+        assertThat(shell.run("join").out()).contains("--sentinel-port 7415 ");
+        assertThat(shell.run("join", "--host", "10.0.0.4").out()).contains("--sentinel-port 7405 ");
     }
 
     @Test

@@ -23,6 +23,7 @@ import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Status;
@@ -158,7 +159,8 @@ public final class LiveNode implements AutoCloseable {
                         () -> LoadReport.newBuilder()
                                 .setStatus(NodeStatus.newBuilder().setRequestsInFlight(5))
                                 .build(),
-                        List::of)),
+                        List::of,
+                        MembershipReport::getDefaultInstance)),
                 NodeAgent.NAME,
                 onReplicas);
         agents = new NodeAgentClient(id, calls);

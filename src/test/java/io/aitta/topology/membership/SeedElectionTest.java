@@ -83,6 +83,13 @@ class SeedElectionTest {
     }
 
     @Test
+    void anEmptyNodeWithoutSeedsWaitsForAStartingNodeThatRemembersACluster() {
+        var empty = node("a", "", "");
+        empty.receive(node("b", "x", "a b c").announcementFor("a", 1), 1);
+        assertThat(empty.decide(2)).isEqualTo(new Step.Wait("node b is about to resume the cluster x"));
+    }
+
+    @Test
     void aMinorityBeginsAfterAWhileAndTheOthersJoinIt() {
         world.start(node("b", "x", "a b c", "a", "b", "c"));
         world.runFor(9);

@@ -1,0 +1,194 @@
+package io.aitta.orchestrator;
+
+import io.aitta.common.NodeId;
+import io.aitta.config.NodeSettings;
+import io.aitta.orchestrator.Inviter.Invitation;
+import io.aitta.topology.Topology;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Tracks whether a cluster that this node does not know expects it at its address. The node has then most likely lost its
+ * disk. A call is either an {@link Invitation}, or an attempt to connect to the replication port. The latter is the only sign
+ * of a cluster without {@code Feature.INVITATIONS}, and does not say where to join.
+ *
+ * <table>
+ *   <caption>What a call causes</caption>
+ *   <tr><th>this node</th><th>effect</th></tr>
+ *   <tr><td>has no cluster</td><td>it bootstraps none, and joins the caller's if it can ({@link ClusterJoiner})</td></tr>
+ *   <tr><td>is the only node of its cluster</td><td>it is not ready; see also {@link #reasonToStop}</td></tr>
+ *   <tr><td>has a cluster of any size</td><td>{@code aitta check} reports the {@link #conflict}</td></tr>
+ * </table>
+ *
+ * A call never changes or deletes data, and has no effect once the calls have ended. Callers are authenticated as all nodes are:
+ * by TLS between nodes, if that is configured. Thread-safe.
+ */
+public final class IncomingCalls {
+    /** How long the cluster port must be open before the node may conclude that nobody calls: two {@link Inviter#INTERVAL}s and a handshake. */
+    static final Duration LISTEN = Duration.ofSeconds(1);
+
+    /** How long a call counts. Callers repeat it at least every two seconds. */
+    static final Duration VALIDITY = Duration.ofSeconds(5);
+
+    /** How another cluster can know this node. */
+    public enum Identity {
+        /** Its cluster port is any free one, so a call is meant for an earlier user of that port. */
+        NONE,
+        /** It has no configured id, so it gets another one when it loses its disk. */
+        ADDRESS,
+        ADDRESS_AND_ID;
+
+        public static Identity of(NodeSettings settings) {
+            return settings.clusterPort() == 0 ? NONE : settings.id().isEmpty() ? ADDRESS : ADDRESS_AND_ID;
+        }
+    }
+
+    /**
+     * @param address the caller's host, with its cluster port if there is an invitation
+     * @param invitation empty for a call to the replication port
+     */
+    private record Call(NodeId caller, String address, Optional<Invitation> invitation, long atNanos) {
+        String describe() {
+            return "node " + caller + " at " + address + ", of "
+                    + invitation.map(known -> "cluster " + known.clusterId()).orElse("an existing cluster") + ",";
+        }
+    }
+
+    private final NodeId self;
+    private final Identity identity;
+    private final String remembered;
+    private final Supplier<Topology> topology;
+    private final IntSupplier members;
+    private final LongSupplier nanos;
+    private final long listeningSinceNanos;
+
+    private volatile Optional<Call> lastInvitation = Optional.empty();
+    private volatile Optional<Call> lastConnection = Optional.empty();
+
+    /**
+     * Create this when the cluster port has been opened. The functions must not block.
+     *
+     * @param remembered the id of the cluster in the data directory; empty for none
+     * @param topology the newest topology that this node knows
+     * @param members the number of members in this node's Pekko cluster
+     * @param nanos a monotonic clock
+     */
+    public IncomingCalls(
+            NodeId self,
+            Identity identity,
+            String remembered,
+            Supplier<Topology> topology,
+            IntSupplier members,
+            LongSupplier nanos) {
+        this.self = self;
+        this.identity = identity;
+        this.remembered = remembered;
+        this.topology = topology;
+        this.members = members;
+        this.nanos = nanos;
+        listeningSinceNanos = nanos.getAsLong();
+    }
+
+    void invited(Invitation invitation) {
+        var call = new Call(invitation.sender(), invitation.address(), Optional.of(invitation), nanos.getAsLong());
+        if (isMeantForThisNode(invitation.invited()) && counts(call)) {
+            lastInvitation = Optional.of(call);
+        }
+    }
+
+    /** Records that a node of a bootstrapped cluster has tried to connect to the replication port, and was rejected. */
+    public void dialed(NodeId caller, String host, NodeId called) {
+        var call = new Call(caller, host, Optional.empty(), nanos.getAsLong());
+        if (isMeantForThisNode(called) && counts(call)) {
+            lastConnection = Optional.of(call);
+        }
+    }
+
+    private boolean isMeantForThisNode(NodeId called) {
+        return identity == Identity.ADDRESS || identity == Identity.ADDRESS_AND_ID && called.equals(self);
+    }
+
+    /** Whether a call is recent, and comes from a cluster that this node does not know now. */
+    private boolean counts(Call call) {
+        var known = topology.get();
+        if (nanos.getAsLong() - call.atNanos() > VALIDITY.toNanos()) {
+            return false;
+        }
+        if (call.invitation().isPresent()) {
+            String cluster = call.invitation().get().clusterId();
+            return !cluster.equals(clusterId()) && !known.formerClusterIds().contains(cluster);
+        }
+        // A connection does not name its cluster. In a larger cluster, it may come from a node that has just joined.
+        return isAlone()
+                && known.node(call.caller()).isEmpty()
+                && known.removed().stream().noneMatch(removed -> removed.getNode()
+                        .equals(call.caller().value()));
+    }
+
+    private String clusterId() {
+        String known = topology.get().clusterId();
+        return known.isEmpty() ? remembered : known;
+    }
+
+    private boolean isAlone() {
+        return topology.get().nodes().size() <= 1 && members.getAsInt() <= 1;
+    }
+
+    private Optional<Call> current() {
+        return lastInvitation.filter(this::counts).or(() -> lastConnection.filter(this::counts));
+    }
+
+    /** HOST:PORT of the cluster port through which a node without a cluster can join the one that calls it. */
+    Optional<String> addressToJoin() {
+        return clusterId().isEmpty() ? lastInvitation.filter(this::counts).map(Call::address) : Optional.empty();
+    }
+
+    /** Why the node must not begin a cluster now; empty if it may. */
+    Optional<String> reasonNotToBegin() {
+        var call = clusterId().isEmpty() ? current() : Optional.<Call>empty();
+        if (call.isPresent()) {
+            return Optional.of("it has no data, but " + call.get().describe()
+                    + " knows it, so it does not bootstrap a new cluster. "
+                    + (call.get().invitation().isPresent()
+                            ? "It joins that cluster as soon as possible"
+                            : "To rejoin, restart it with that node's cluster address in --seeds"));
+        }
+        boolean isListening = identity != Identity.NONE && nanos.getAsLong() - listeningSinceNanos < LISTEN.toNanos();
+        return isListening ? Optional.of("it checks that no existing cluster knows it") : Optional.empty();
+    }
+
+    /** A message for operators if this node has a cluster, and another cluster calls it. */
+    public Optional<String> conflict() {
+        return clusterId().isEmpty()
+                ? Optional.empty()
+                : current()
+                        .map(
+                                call -> "node " + self + " belongs to cluster " + clusterId() + ", but "
+                                        + call.describe()
+                                        + " expects it at the same address, so clients may be using two clusters. If the node has"
+                                        + " lost its disk, restart it with an empty data directory, and with nodes of the other"
+                                        + " cluster as --seeds. If the other cluster is obsolete, stop its nodes. See docs/RECOVERY.md");
+    }
+
+    /** The {@link #conflict} of a node that is alone. A stray node must not make a whole larger cluster unready. */
+    public Optional<String> readinessProblem() {
+        return isAlone() ? conflict() : Optional.empty();
+    }
+
+    /**
+     * The {@link #conflict} if the node must stop: it has bootstrapped a cluster alone, and a working cluster calls it by its
+     * id. Clients that still have its address would otherwise take locks that are held in that cluster.
+     */
+    Optional<String> reasonToStop() {
+        boolean isExpected = lastInvitation
+                .filter(this::counts)
+                .flatMap(Call::invitation)
+                .filter(invitation ->
+                        invitation.hasMajority() && invitation.invited().equals(self))
+                .isPresent();
+        return isExpected && topology.get().nodes().size() == 1 ? readinessProblem() : Optional.empty();
+    }
+}

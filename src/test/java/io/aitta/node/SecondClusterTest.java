@@ -90,7 +90,10 @@ class SecondClusterTest {
         return with(node, client -> client.admin().getTopology(GetTopologyRequest.getDefaultInstance()))
                 .getPartitionsList()
                 .stream()
-                .allMatch(partition -> partition.getReplicasList().stream().filter(replica -> replica.getRole() != Role.ROLE_LEARNER).count() == 3);
+                .allMatch(partition -> partition.getReplicasList().stream()
+                                .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)
+                                .count()
+                        == 3);
     }
 
     private static List<String> findings(AittaNode node) {

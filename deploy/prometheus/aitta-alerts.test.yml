@@ -33,3 +33,19 @@ tests:
             exp_annotations:
               summary: The cluster has never been backed up
               description: "Schedule aitta backup create, as docs/BACKUP.md describes. If the data needs no backup, remove this rule."
+
+  - name: a heap that is full for a moment, and one that stays full
+    interval: 5m
+    input_series:
+      - {series: 'aitta_heap_live_bytes{instance="n1"}', values: 100 100 100 950 100}
+      - {series: 'aitta_heap_live_bytes{instance="n2"}', values: 100 950x3}
+      - {series: 'aitta_heap_limit_bytes{instance="n1"}', values: 1000x4}
+      - {series: 'aitta_heap_limit_bytes{instance="n2"}', values: 1000x4}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AittaHeapFull
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n2}
+            exp_annotations:
+              summary: The heap of node n2 is 95% full after garbage collection
+              description: "The node exits if its heap runs out. Give it more memory, or add nodes. aitta info shows what takes the heap."

@@ -115,6 +115,14 @@ groups:
           summary: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory"
           description: "The system kills it at the limit. Raise the limit, or lower -Xmx or aitta.store.block-cache: see 'Out of memory' in docs/TROUBLESHOOTING.md."
 
+      - alert: AittaHeapFull
+        expr: aitta_heap_live_bytes / aitta_heap_limit_bytes > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The heap of node {{ $labels.instance }} is {{ $value | humanizePercentage }} full after garbage collection"
+          description: "The node exits if its heap runs out. Give it more memory, or add nodes. aitta info shows what takes the heap."
+
       - alert: AittaCertificateExpiresSoon
         expr: (aitta_certificate_expiry_timestamp_seconds - time()) and aitta_certificate_renewal_due == 1
         for: 10m

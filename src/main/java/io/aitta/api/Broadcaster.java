@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.CriticalActors;
@@ -40,7 +41,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * repeated: the next one reveals the gap to a node that has missed it. A node that was away gets one as soon as it is back.
  */
 public final class Broadcaster {
-    private static final long MAX_QUEUED_BYTES = Runtime.getRuntime().maxMemory() / 16;
+    private static final long MAX_QUEUED_BYTES = HeapShare.PUB_SUB.bytes() / 2;
     private static final int MESSAGE_OVERHEAD_BYTES = 256;
     private static final int BATCH_BYTES = 256 << 10;
     /** What does not fit is dropped, which is a gap. Only a node for which no sender waits can fall so far behind. */
@@ -182,6 +183,11 @@ public final class Broadcaster {
             throw ApiException.of(
                     ErrorReason.OVERLOADED, "messages are published faster than the nodes can deliver them");
         }
+    }
+
+    /** The heap that messages take while they wait to be sent, in bytes. */
+    long queuedBytes() {
+        return queuedBytes.get();
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.EffectsCodec;
 import io.aitta.partition.replica.PublicationHandler;
@@ -31,7 +32,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
     private static final long KEEP_MILLIS = 60_000;
 
     /** Only a node that hears no broadcasts keeps this much. */
-    private static final long MAX_KEPT_BYTES = Runtime.getRuntime().maxMemory() / 16;
+    private static final long MAX_KEPT_BYTES = HeapShare.PUB_SUB.bytes() / 4;
 
     private static final int MESSAGE_OVERHEAD_BYTES = 128;
     private static final long WAIT_SECONDS = 5;
@@ -58,6 +59,11 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
         this.clock = clock;
         this.isGone = isGone;
         startedNanos = clock.nanos();
+    }
+
+    /** The heap that unconfirmed messages take, in bytes. */
+    long keptBytes() {
+        return keptBytes.get();
     }
 
     @Override

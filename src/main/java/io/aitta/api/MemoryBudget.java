@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.common.HeapShare;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Comparator;
 import java.util.Map;
@@ -56,10 +57,10 @@ public final class MemoryBudget {
     private record Usage(Account account, long bytes, boolean isAuthenticated) {}
 
     /**
-     * @param limitBytes 0 selects a quarter of the heap, since the collector may need twice the size of a large value
+     * @param limitBytes 0 selects {@link HeapShare#CLIENTS}. That is only a quarter of the heap, since the collector may need twice the size of a large value
      */
     public MemoryBudget(long limitBytes) {
-        limit = limitBytes == 0 ? Runtime.getRuntime().maxMemory() / 4 : limitBytes;
+        limit = limitBytes == 0 ? HeapShare.CLIENTS.bytes() : limitBytes;
     }
 
     /**

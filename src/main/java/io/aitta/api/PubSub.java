@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
 import io.aitta.partition.transport.DataTransport;
@@ -22,12 +23,16 @@ public record PubSub(Broadcaster broadcaster, SubscriberCounts subscribers, Comm
             NodeClock clock,
             Predicate<PartitionId> isGone) {
         var broadcaster = new Broadcaster(system, network, health, listenerProps);
-        var subscribers = new SubscriberCounts(
-                network.self(), broadcaster, health, Runtime.getRuntime().maxMemory() / 32);
+        var subscribers = new SubscriberCounts(network.self(), broadcaster, health, HeapShare.PUB_SUB.bytes() / 4);
         var committed = new CommittedMessages(broadcaster, subscribers, clock, isGone);
         broadcaster.listen(subscribers);
         broadcaster.listen(committed);
         broadcaster.start();
         return new PubSub(broadcaster, subscribers, committed);
+    }
+
+    /** The use of {@link HeapShare#PUB_SUB}, in bytes. */
+    public long usedBytes() {
+        return broadcaster.queuedBytes() + committed.keptBytes() + subscribers.usedBytes();
     }
 }

@@ -50,6 +50,11 @@ public final class SubscriberCounts implements Broadcaster.Listener {
         announce(SubscriberChanges.newBuilder().addEntries(entry(subscriber, count)));
     }
 
+    /** The heap that the names of all nodes' channels and patterns take, in bytes. */
+    long usedBytes() {
+        return nodes.values().stream().mapToLong(node -> node.bytes).sum();
+    }
+
     /** Completes when the connected nodes know all changes so far. Never fails. */
     public synchronized CompletableFuture<?> announced() {
         return announced;
@@ -137,7 +142,7 @@ public final class SubscriberCounts implements Broadcaster.Listener {
     /** Only the broadcaster's listener changes it. */
     private static final class Node {
         private final Map<Subscriber.Kind, Map<ByteString, Topic>> topics = new EnumMap<>(Subscriber.Kind.class);
-        private long bytes;
+        private volatile long bytes;
         /** The subscriptions for whose names there was no memory. */
         private volatile int unlisted;
 

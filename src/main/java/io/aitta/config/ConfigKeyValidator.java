@@ -9,7 +9,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jline.utils.Levenshtein;
+import org.slf4j.LoggerFactory;
 
 /**
  * The valid configuration keys, which are those in reference.conf. Without this check, a misspelt key would be ignored,
@@ -17,6 +19,10 @@ import org.jline.utils.Levenshtein;
  */
 final class ConfigKeyValidator {
     private static final String ROOT = "aitta";
+
+    /** Settings of release 0.1.0 that the heap budget has replaced. Rejecting them would stop a rolling upgrade. */
+    private static final Set<String> RETIRED =
+            Set.of("aitta.replication.resident-bytes", "aitta.replication.queued-write-bytes");
 
     private final ConfigObject reference;
     private final List<String> paths = new ArrayList<>();
@@ -45,6 +51,14 @@ final class ConfigKeyValidator {
     }
 
     private void check(ConfigValue given, ConfigValue known, String path) {
+        if (RETIRED.contains(path)) {
+            LoggerFactory.getLogger(ConfigKeyValidator.class)
+                    .warn(
+                            "{} ({}) has no effect any more, because this memory is now a share of the heap. Remove it",
+                            path,
+                            ConfigSection.where(given.origin()));
+            return;
+        }
         if (known == null) {
             throw unknown(path, originOf(given), nearest(path));
         }

@@ -1,5 +1,6 @@
 package io.aitta.config;
 
+import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 
 /**
@@ -50,7 +51,7 @@ public record LimitSettings(
 
     /** At least what {@code -Xmx} says: some collectors do not report their survivor space. */
     private static long heapBytes() {
-        long reported = Math.min(Runtime.getRuntime().maxMemory(), 1L << 40);
+        long reported = HeapShare.heapBytes();
         return reported + reported / 8;
     }
 

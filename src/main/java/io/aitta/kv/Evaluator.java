@@ -3,6 +3,8 @@ package io.aitta.kv;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.HeapBudget;
+import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.Blocking;
@@ -345,15 +347,31 @@ public final class Evaluator {
         return this;
     }
 
+    /** Charges the waiters and sessions to a node's budget. The caller must then {@link #close} this. */
+    public Evaluator chargedTo(HeapBudget heap) {
+        waiters.chargeTo(heap.pool(HeapShare.WAITERS));
+        sessions.chargeTo(heap.pool(HeapShare.SESSIONS));
+        return this;
+    }
+
+    /** Frees the memory of the sessions if none was used since the last call. They are loaded again when needed. */
+    public void evictIdleSessions() {
+        if (pending.isEmpty()) {
+            sessions.unloadIfIdle();
+        }
+    }
+
     /** @param counter gives the result of PUBLISH; without one it is 0 */
     public Evaluator countingSubscribers(ToIntFunction<Publication> counter) {
         subscribers = counter;
         return this;
     }
 
-    /** Releases the memory of the pending entries. */
+    /** Releases the memory of the pending entries, the waiters and the sessions. */
     public void close() {
         pending.forEach(entry -> entry.memory().close());
+        waiters.close();
+        sessions.close();
     }
 
     /** Says why operations must not add data; empty if they may. */
@@ -366,6 +384,9 @@ public final class Evaluator {
         var entry = pending.removeFirst();
         entry.memory().close();
         entry.sessions().forEach(sessions::stored);
+        if (pending.isEmpty()) {
+            sessions.unloadIfMemoryIsShort();
+        }
     }
 
     /** The approximate memory that pending entries take, in bytes. */
@@ -609,7 +630,7 @@ public final class Evaluator {
                 keys.rollBack();
                 return admit(Rejected.outcome(
                         ErrorReason.OVERLOADED,
-                        "the partition's blocked commands take " + Waiters.MAX_BYTES + " bytes; block on fewer keys"));
+                        "blocked commands have used up their share of the primary's heap; block on fewer keys"));
             }
             // XREADGROUP has created its consumer.
             byte[] encoded = keep(admit(waiting));

@@ -57,6 +57,11 @@ public final class RemovalHistory {
         capacity = Math.min(MAX_REMOVALS, maxBytes / REMOVAL_BYTES);
     }
 
+    /** The heap that the history takes, in bytes. */
+    public synchronized long usedBytes() {
+        return (long) REMOVAL_BYTES * versions.size();
+    }
+
     /**
      * Begins the history of a new primary. It needs no closing: its removals are evicted like all others.
      *

@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.HeapPool;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.Outcome;
@@ -54,6 +55,9 @@ import java.util.TreeSet;
  * until the lane has them. It is not evicted to free space while it has any, so a missing mailbox is an empty one.
  * Its outcomes have a limit of their own, or those of a node that has died would evict all other sessions for a day.
  *
+ * <p>The {@link Limits} bound what the partition stores. The heap holds only a cache of those rows, which is charged to the
+ * node. Whenever the store has all updates, the cache may be unloaded, and is then loaded again as by a new primary.
+ *
  * <p>Rejections are not remembered and change nothing, so a later attempt may succeed. Not thread-safe.
  */
 public final class SessionTable {
@@ -69,6 +73,13 @@ public final class SessionTable {
     static final int OUTCOME_OVERHEAD = 32;
 
     private static final int UPDATE_OVERHEAD = 48;
+
+    // The approximate heap of a session and of an outcome, apart from the outcome's bytes.
+    private static final int SESSION_HEAP_BYTES = 640;
+    private static final int OUTCOME_HEAP_BYTES = 192;
+
+    /** A table stays loaded if this many of its size fit into the node's share. Unloading it would free next to nothing. */
+    private static final int SMALL_TABLES_PER_POOL = 4096;
 
     /** A larger outcome leaves the memory once the store has its row, and counts as this many bytes. */
     static final int MAX_RESIDENT_BYTES = SizeLimits.BATCH;
@@ -92,14 +103,15 @@ public final class SessionTable {
             int outcomes,
             long bytesPerSession,
             long bytes) {
-        /** About 15 MB of memory for each partition that reaches these limits. */
+        /** A partition that reaches these limits takes about 15 MB of memory while it is loaded. */
         static final Limits DEFAULT = new Limits(1024, 4096, 10_000, 32_768, 384 << 10, 8 << 20);
     }
 
     private final Limits limits;
     private final RowReader store;
+    private final SlotRange slots;
     private final int bucket;
-    private final Map<ByteString, Session> sessions = new HashMap<>();
+    private Map<ByteString, Session> sessions = new HashMap<>();
     private final TreeSet<Session> byUse = new TreeSet<>(Session.BY_USE);
     private final Set<Session> changed = new LinkedHashSet<>();
     private final List<SessionUpdate> updates = new ArrayList<>();
@@ -107,15 +119,35 @@ public final class SessionTable {
     private long bytes;
     private long floorMillis;
 
+    private HeapPool.Charge memory = new HeapPool(Long.MAX_VALUE).newCharge();
+
+    /** The heap that the outcomes take, including those of mailboxes. */
+    private long outcomeHeapBytes;
+
+    private boolean isLoaded;
+
+    /** Whether the sessions were needed since the last {@link #unloadIfIdle}. */
+    private boolean wasUsed;
+
     /** Loads the sessions from a partition's rows. {@code floorMillis} is {@link #floorMillis()} as of these rows. */
     SessionTable(RowReader rows, SlotRange slots, long floorMillis, Limits limits) {
         this.limits = limits;
         this.floorMillis = floorMillis;
         store = rows;
+        this.slots = slots;
         bucket = slots.firstBucket();
-        RowLayout.visitSessions(rows, slots, (key, row) -> {
+        load();
+    }
+
+    /** Reads the sessions from the store, unless they are in memory. */
+    private void load() {
+        wasUsed = true;
+        if (isLoaded) {
+            return;
+        }
+        RowLayout.visitSessions(store, slots, (key, row) -> {
             var session = sessions.computeIfAbsent(RowLayout.clientIdOf(key), Session::new);
-            var stored = rows.parse(StoredSession.parser(), row);
+            var stored = store.parse(StoredSession.parser(), row);
             session.load(RowLayout.slotOf(key), stored);
             session.keepOnDisk(RowLayout.slotOf(key), stored);
         });
@@ -124,10 +156,58 @@ public final class SessionTable {
             byUse.add(session);
             count(session, 1);
         }
+        isLoaded = true;
+        charge();
+    }
+
+    /** Must be called before the first update. The caller must then {@link #close} this. */
+    void chargeTo(HeapPool pool) {
+        memory = pool.newCharge();
+        charge();
+    }
+
+    private void charge() {
+        memory.set((long) SESSION_HEAP_BYTES * sessions.size() + outcomeHeapBytes);
+    }
+
+    void close() {
+        memory.set(0);
+    }
+
+    /** Unloads the sessions if they were not used since the last call. The store must have applied all updates. */
+    void unloadIfIdle() {
+        if (!wasUsed) {
+            unload();
+        }
+        wasUsed = false;
+    }
+
+    /**
+     * Unloads the sessions if those of other partitions fill the node's share. So a partition alone always fits. The store
+     * must have applied all updates.
+     */
+    void unloadIfMemoryIsShort() {
+        var pool = memory.pool();
+        if (memory.bytes() > pool.limitBytes() / SMALL_TABLES_PER_POOL
+                && pool.usedBytes() - memory.bytes() >= pool.limitBytes()) {
+            unload();
+        }
+    }
+
+    private void unload() {
+        // A cleared map would keep its capacity.
+        sessions = new HashMap<>();
+        byUse.clear();
+        outcomes = 0;
+        bytes = 0;
+        outcomeHeapBytes = 0;
+        isLoaded = false;
+        charge();
     }
 
     /** Adds a session's outcomes to the totals, or with -1 subtracts them. */
     private void count(Session session, int sign) {
+        outcomeHeapBytes += sign * (session.bytes + (long) OUTCOME_HEAP_BYTES * session.outcomes.size());
         if (!session.isMailbox) {
             outcomes += sign * session.outcomes.size();
             bytes += sign * session.rowBytes;
@@ -148,6 +228,7 @@ public final class SessionTable {
         var taken = List.copyOf(updates);
         changed.clear();
         updates.clear();
+        charge();
         return taken;
     }
 
@@ -193,6 +274,7 @@ public final class SessionTable {
 
     /** Expires the sessions that have been idle for {@link #MAX_UNUSED_MILLIS}. Stops at the first one that has not. */
     void forgetUnused(long timestampMillis) {
+        load();
         while (!byUse.isEmpty() && timestampMillis - byUse.first().lastUsedMillis >= MAX_UNUSED_MILLIS) {
             forget(byUse.first());
         }
@@ -203,6 +285,7 @@ public final class SessionTable {
      * rejection. Empty if the operation must be applied. Its outcome must then be {@link #remember remembered}.
      */
     Optional<byte[]> respond(SessionStamp stamp, int keysChecksum, long timestampMillis) {
+        load();
         var rejection = rejectionOf(stamp, timestampMillis);
         if (rejection.isPresent()) {
             return rejection.map(Outcome::toByteArray);
@@ -259,6 +342,7 @@ public final class SessionTable {
      * @param leastSequence where the numbers continue if the mailbox was evicted
      */
     void deliver(ByteString lane, long leastSequence, int waiter, byte[] outcome, long timestampMillis) {
+        load();
         var mailbox = sessions.get(lane);
         long next = mailbox == null || mailbox.outcomes.isEmpty() ? 1 : mailbox.outcomes.lastKey().sequence + 1;
         var stamp = SessionStamp.newBuilder()
@@ -269,12 +353,14 @@ public final class SessionTable {
     }
 
     boolean isMailboxFull(ByteString lane) {
+        load();
         var mailbox = sessions.get(lane);
         return mailbox != null && mailbox.bytes >= limits.bytes;
     }
 
     /** A view of the deliveries in a lane's mailbox from a sequence number on, in order. */
     Collection<RememberedOutcome> deliveries(ByteString lane, long from) {
+        load();
         var mailbox = sessions.get(lane);
         return mailbox == null
                 ? List.of()
@@ -282,6 +368,7 @@ public final class SessionTable {
     }
 
     void forgetDeliveries(ByteString lane, long below, long timestampMillis) {
+        load();
         var mailbox = sessions.get(lane);
         if (mailbox != null && below > mailbox.acknowledgedBelow) {
             use(mailbox, SessionStamp.newBuilder().setAcknowledgedBelow(below).build(), timestampMillis);
@@ -290,6 +377,7 @@ public final class SessionTable {
 
     private void remember(
             SessionStamp stamp, int keysChecksum, byte[] outcome, long timestampMillis, boolean isMailbox) {
+        load();
         var session = sessions.get(stamp.getClientId());
         if (session == null) {
             // A copy: the stamp's bytes are a view of the whole operation.

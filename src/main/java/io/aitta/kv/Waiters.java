@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.HeapPool;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
@@ -27,9 +28,6 @@ import java.util.function.Predicate;
  * its turn. A lane that does not answer within {@link #ASK_TIMEOUT_MILLIS} is forgotten, and the next waiter is served.
  */
 final class Waiters {
-    /** The most memory that the waiters of one partition take. */
-    static final long MAX_BYTES = 64 << 20;
-
     /** A lane that was heard from this recently is not asked. A busy lane is heard from in almost every entry. */
     static final long FRESH_MILLIS = 5;
 
@@ -128,7 +126,16 @@ final class Waiters {
     private boolean mayResume;
 
     private long arrivals;
-    private long bytes;
+    private HeapPool.Charge memory = new HeapPool(Long.MAX_VALUE).newCharge();
+
+    /** Must be called before the first waiter is added. The caller must then {@link #close} this. */
+    void chargeTo(HeapPool pool) {
+        memory = pool.newCharge();
+    }
+
+    void close() {
+        memory.set(0);
+    }
 
     Iterable<Lane> lanes() {
         return lanes.values();
@@ -173,14 +180,15 @@ final class Waiters {
         removeIf(lane -> lane.silentMillis > ASK_TIMEOUT_MILLIS);
     }
 
+    /** Whether the waiters of all partitions of the node have used up their memory. */
     boolean isFull() {
-        return bytes >= MAX_BYTES;
+        return memory.pool().isFull();
     }
 
     void add(Lane lane, int id, Operation operation, Blocking blocking, long since) {
         var waiter = new Waiter(lane, id, operation, blocking, since, ++arrivals);
         lane.waiters.put(id, waiter);
-        bytes += waiter.bytes();
+        memory.set(memory.bytes() + waiter.bytes());
         for (var key : blocking.keys()) {
             queues.computeIfAbsent(key, absent -> new LinkedHashMap<>(2))
                     .computeIfAbsent(rivalsOf(waiter), absent -> new Queue(key))
@@ -200,7 +208,7 @@ final class Waiters {
 
     void remove(Waiter waiter) {
         waiter.lane().waiters.remove(waiter.id());
-        bytes -= waiter.bytes();
+        memory.set(memory.bytes() - waiter.bytes());
         for (var key : new LinkedHashSet<>(waiter.blocking().keys())) {
             var ofKey = queues.get(key);
             var queue = ofKey.get(rivalsOf(waiter));

@@ -53,4 +53,8 @@ public final class WorkMemory {
     public Claim claim() {
         return new Claim();
     }
+
+    public synchronized long usedBytes() {
+        return usedBytes;
+    }
 }

@@ -1,5 +1,6 @@
 package io.aitta.metrics;
 
+import io.aitta.common.HeapShare;
 import io.aitta.common.Release;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -27,6 +28,7 @@ public final class Metrics implements AutoCloseable {
 
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     private final JvmGcMetrics collections = new JvmGcMetrics();
+    private final LiveHeap liveHeap = new LiveHeap();
     private final RequestMetrics requests;
     private final JournalMetrics journal;
     private final ReplicaMetrics replicas;
@@ -56,12 +58,22 @@ public final class Metrics implements AutoCloseable {
         Gauge.builder("process.memory.limit.bytes", ProcessResources::memoryLimitBytes)
                 .description("The memory limit of the container, or else the machine's memory")
                 .register(registry);
+        Gauge.builder("aitta.heap.live.bytes", liveHeap::bytes)
+                .description("The least heap in use after a garbage collection in the last minute")
+                .register(registry);
+        Gauge.builder("aitta.heap.limit.bytes", HeapShare::heapBytes)
+                .description("The maximum size of the heap")
+                .register(registry);
         requests = new RequestMetrics(registry, settings.tables());
         journal = new JournalMetrics(registry);
         replicas = new ReplicaMetrics(registry);
         slowLog = new SlowLog(settings, registry);
         errorsPerSecond = settings.errorsPerSecond();
         this.tracing = tracing;
+    }
+
+    public LiveHeap liveHeap() {
+        return liveHeap;
     }
 
     /** The registry, for metrics that are read from state instead of counted. */

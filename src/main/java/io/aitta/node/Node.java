@@ -23,6 +23,7 @@ import io.aitta.api.http.TokenGuard;
 import io.aitta.api.redis.Cursors;
 import io.aitta.api.redis.RedisServer;
 import io.aitta.api.scan.KeyBrowser;
+import io.aitta.common.HeapShare;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -274,6 +275,7 @@ final class Node implements AutoCloseable {
         var context = startTransport(sections, storage, cluster.peers(), routing);
         var disk = monitorDisk(sections.health(), reserveBytes, storage, context);
         var services = startReplicas(sections, storage, context, disk, routing, security);
+        measureHeap(sections.replica(), storage, cluster.peers(), routing.pubSub(), services.admission());
         var servers = openPorts(security, routing, services);
         ports = new Ports(
                 servers.grpc().address().getPort(),
@@ -463,6 +465,21 @@ final class Node implements AutoCloseable {
                 .addAllSeeds(settings.node().seeds())
                 .setConflict(incomingCalls.conflict().orElse(""))
                 .build();
+    }
+
+    /** Connects the heap budget to the parts of the node that count their own memory. */
+    private void measureHeap(
+            ReplicaSettings sizes,
+            NodeStorage storage,
+            PeerConnections peers,
+            PubSub pubSub,
+            AdmissionControl admission) {
+        var heap = replicas.heap();
+        heap.measure(HeapShare.CLIENTS, admission.memory().limit(), admission.memory()::used);
+        heap.measure(HeapShare.ROW_CACHE, sizes.rowCacheBytes(), storage.store()::rowCacheBytes);
+        heap.measure(HeapShare.LARGE_READS, HeapShare.LARGE_READS.bytes(), storage.store()::largeReadBytes);
+        heap.measure(HeapShare.PUB_SUB, HeapShare.PUB_SUB.bytes(), pubSub::usedBytes);
+        heap.measure(HeapShare.PEERS, HeapShare.PEERS.bytes(), peers::incomingBytes);
     }
 
     /** Opens the gRPC, Redis and HTTP ports. */
@@ -769,6 +786,7 @@ final class Node implements AutoCloseable {
         redis.ifPresent(meters::ofRedis);
         meters.ofCertificates(security::certificates);
         meters.ofReplicas(replicas);
+        meters.ofHeap(replicas.heap());
         meters.ofTopology(view);
         opened(view.subscribe(meters::countEndedMoves));
         var sampled = new SampledMeters(metrics.registry(), metricsSettings.partitions(), sources);

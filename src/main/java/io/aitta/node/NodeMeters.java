@@ -5,6 +5,8 @@ import io.aitta.api.MemoryBudget;
 import io.aitta.api.TopologySource;
 import io.aitta.api.redis.RedisServer;
 import io.aitta.common.ApiEnums;
+import io.aitta.common.HeapBudget;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.health.Fault;
 import io.aitta.orchestrator.TopologyView;
@@ -114,6 +116,25 @@ final class NodeMeters {
                     source -> source.get().getRenewalDue() ? 1 : 0,
                     "use",
                     first.getUse());
+        }
+    }
+
+    void ofHeap(HeapBudget heap) {
+        for (var share : HeapShare.values()) {
+            gauge(
+                    "aitta.heap.share.used.bytes",
+                    "Heap in use in a share of the node's heap budget",
+                    heap,
+                    budget -> budget.usedBytes(share),
+                    "share",
+                    share.label());
+            gauge(
+                    "aitta.heap.share.limit.bytes",
+                    "Size of a share of the node's heap budget",
+                    heap,
+                    budget -> budget.limitBytes(share),
+                    "share",
+                    share.label());
         }
     }
 

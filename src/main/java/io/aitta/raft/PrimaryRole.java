@@ -18,7 +18,7 @@ final class PrimaryRole {
     static final long NO_ACK = Long.MIN_VALUE;
 
     private static final long NEVER = RaftNode.NEVER;
-    /** The maximum number of entries that are kept for a peer. Each takes about 36 bytes of memory. */
+    /** The maximum number of entries that are kept for a peer. */
     private static final long MAX_HELD_ENTRIES = 5_000_000;
     /**
      * Entries are no longer retained for a peer that has been silent for this long. After a shorter outage, its
@@ -325,6 +325,10 @@ final class PrimaryRole {
                 && read.entries().stream().allMatch(this::isInLog);
         if (fits) {
             send(peer, peer.next.plus(-1), List.copyOf(read.entries()), ready.early(), now);
+            if (log.isResident(peer.next)) {
+                // Otherwise these entries might be evicted too before the peer responds, and it would stay behind.
+                replicateTo(peer, List.of(), ready.early(), ready, now);
+            }
         }
     }
 

@@ -17,8 +17,7 @@ import io.aitta.common.SizeLimits;
  *     sent alone
  * @param maxInFlight maximum number of in-flight messages to a peer
  * @param maxUncommitted maximum number of uncommitted entries
- * @param residentBytes bytes of committed entries kept in memory for peers that lag behind
- * @param keepBytes bytes of entries before a checkpoint that stay in the log, for peers that lag behind more
+ * @param keepBytes bytes of entries before a checkpoint that stay in the log, for peers that lag behind
  */
 public record RaftConfig(
         long leaseNanos,
@@ -31,7 +30,6 @@ public record RaftConfig(
         int maxAppendBytes,
         int maxInFlight,
         int maxUncommitted,
-        long residentBytes,
         long keepBytes) {
     public RaftConfig {
         if (leaseNanos <= 0 || driftNanos <= 0 || retransmitNanos <= 0 || maxInFlight < 1 || maxUncommitted < 1) {

@@ -1,13 +1,15 @@
 package io.aitta.raft;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A replica's log after its base. It knows the term and size of every entry. The commands of older entries are removed
- * from memory when they take too much of it ({@link #evict}), and are then only in the binlog.
+ * A replica's log after its base. It knows the term and the approximate size of every entry, in memory that grows with
+ * the bytes of the entries and not with their number. The commands of applied entries are removed from memory
+ * ({@link #evict}), and are then only in the binlog.
  */
 public final class RaftLog {
     /** A run of entries of one term. */
@@ -19,30 +21,32 @@ public final class RaftLog {
      */
     private static final int MAX_KEPT = 100_000;
 
-    private static final class Slot {
-        final long term;
-        final int size;
-        /** Null once evicted. */
-        Command command;
+    /** The maximum size of a {@link Span} that is being extended, and so the maximum error of a size. */
+    private static final int SPAN_BYTES = 256 << 10;
 
-        Slot(long term, int size, Command command) {
-            this.term = term;
-            this.size = size;
-            this.command = command;
-        }
-    }
+    /** {@link #commands} gives up its capacity when more than this many are evicted at once. */
+    private static final int USUAL_COMMANDS = 256;
+
+    /**
+     * Consecutive entries of one term, which count as being of equal size. They begin after the previous span, or after
+     * the base.
+     *
+     * @param last the index of the last entry
+     * @param endOffset the total size of all entries up to the last one, from an arbitrary origin
+     */
+    private record Span(long last, long term, long endOffset) {}
 
     private LogIndex base = LogIndex.ZERO;
     private Term baseTerm = Term.ZERO;
     private Membership baseMembership = Membership.NONE;
-    /** The entries after the base, in order. The first one has the index base + 1. */
-    private final ArrayList<Slot> slots = new ArrayList<>();
+    /** The offset of the base: see {@link Span#endOffset}. */
+    private long baseOffset;
+    /** All entries after the base, in order. */
+    private final ArrayList<Span> spans = new ArrayList<>();
+    /** The commands of the last entries, up to the end of the log. None is at or before the base. */
+    private final ArrayList<Command> commands = new ArrayList<>();
     /** The membership changes after the base, by log index. */
     private final TreeMap<LogIndex, Membership> memberships = new TreeMap<>();
-    /** Every entry after this one has its command; base <= evictedTo. */
-    private LogIndex evictedTo = LogIndex.ZERO;
-
-    private long residentBytes;
 
     public LogIndex base() {
         return base;
@@ -61,7 +65,7 @@ public final class RaftLog {
     }
 
     public LogIndex lastIndex() {
-        return base.plus(slots.size());
+        return spans.isEmpty() ? base : new LogIndex(spans.get(spans.size() - 1).last());
     }
 
     public Term lastTerm() {
@@ -92,12 +96,12 @@ public final class RaftLog {
     /** @throws IllegalStateException unless {@link #covers} */
     public Term termAt(LogIndex index) {
         Invariant.check(covers(index), "term of %s asked of a log %s..%s", index, base, lastIndex());
-        return index.equals(base) ? baseTerm : new Term(slot(index).term);
+        return index.equals(base) ? baseTerm : new Term(spans.get(spanOf(index)).term());
     }
 
     /** Whether the entry at {@code index} is in memory with its command. */
     public boolean isResident(LogIndex index) {
-        return index.isAfter(evictedTo) && index.isAfter(base) && index.compareTo(lastIndex()) <= 0;
+        return index.isAfter(evictedTo()) && index.compareTo(lastIndex()) <= 0;
     }
 
     /** @throws IllegalStateException unless {@link #isResident} */
@@ -108,9 +112,9 @@ public final class RaftLog {
                 index,
                 base,
                 lastIndex(),
-                evictedTo);
-        var slot = slot(index);
-        return new Entry(index, new Term(slot.term), slot.command);
+                evictedTo());
+        return new Entry(index, termAt(index), commands.get((int)
+                (index.value() - evictedTo().value() - 1)));
     }
 
     /**
@@ -136,36 +140,37 @@ public final class RaftLog {
      * {@code bytes} and {@link #MAX_KEPT} entries are kept. The result is above the base.
      */
     LogIndex keepFrom(LogIndex index, long bytes) {
-        long left = bytes;
-        var from = index.next();
-        while (from.plus(-1).isAfter(base) && index.value() - from.value() < MAX_KEPT) {
-            left -= slot(from.plus(-1)).size;
-            if (left < 0) {
-                break;
+        long leastOffset = offsetOf(index) - bytes;
+        // Searches for the lowest index that may become the base.
+        long low = Math.max(base.value(), index.value() - MAX_KEPT);
+        long high = index.value();
+        while (low < high) {
+            long middle = (low + high) >>> 1;
+            if (offsetOf(new LogIndex(middle)) >= leastOffset) {
+                high = middle;
+            } else {
+                low = middle + 1;
             }
-            from = from.plus(-1);
         }
-        return from;
+        return new LogIndex(low).next();
     }
 
-    /** The bytes of the entries after {@code index}, which must not be before the base. */
-    long bytesAfter(LogIndex index) {
-        long bytes = 0;
-        for (var later = index.next(); later.compareTo(lastIndex()) <= 0; later = later.next()) {
-            bytes += slot(later).size;
-        }
-        return bytes;
+    /** The approximate bytes of the entries after {@code index}, which the log must {@link #covers cover}. */
+    public long bytesAfter(LogIndex index) {
+        return offsetOf(lastIndex()) - offsetOf(index);
     }
 
     public List<Run> runs() {
         var runs = new ArrayList<Run>();
-        for (var index = base.next(); index.compareTo(lastIndex()) <= 0; index = index.next()) {
-            var slot = slot(index);
-            var last = runs.isEmpty() ? null : runs.get(runs.size() - 1);
-            if (last != null && last.term().value() == slot.term) {
-                runs.set(runs.size() - 1, new Run(last.first(), index, last.term(), last.bytes() + slot.size));
-            } else {
-                runs.add(new Run(index, index, new Term(slot.term), slot.size));
+        var first = base.next();
+        long offset = baseOffset;
+        for (int i = 0; i < spans.size(); i++) {
+            var span = spans.get(i);
+            if (i == spans.size() - 1 || spans.get(i + 1).term() != span.term()) {
+                var last = new LogIndex(span.last());
+                runs.add(new Run(first, last, new Term(span.term()), span.endOffset() - offset));
+                first = last.next();
+                offset = span.endOffset();
             }
         }
         return runs;
@@ -182,8 +187,19 @@ public final class RaftLog {
         for (var entry : entries) {
             Invariant.check(entry.index().equals(lastIndex().next()), "entry %s after %s", entry.index(), lastIndex());
             Invariant.check(!lastTerm().isNewerThan(entry.term()), "term %s after %s", entry.term(), lastTerm());
-            slots.add(new Slot(entry.term().value(), entry.command().size(), entry.command()));
-            residentBytes += entry.command().size();
+            int last = spans.size() - 1;
+            var span = new Span(
+                    entry.index().value(),
+                    entry.term().value(),
+                    endOffsetOf(last) + entry.command().size());
+            if (last >= 0
+                    && spans.get(last).term() == span.term()
+                    && span.endOffset() - endOffsetOf(last - 1) <= SPAN_BYTES) {
+                spans.set(last, span);
+            } else {
+                spans.add(span);
+            }
+            commands.add(entry.command());
             if (entry.command() instanceof Command.ChangeMembership change) {
                 memberships.put(entry.index(), change.membership());
             }
@@ -192,14 +208,20 @@ public final class RaftLog {
 
     private void truncateFrom(LogIndex index) {
         Invariant.check(index.isAfter(base), "cut from %s, at or below the base %s", index, base);
-        while (lastIndex().compareTo(index) >= 0) {
-            var slot = slots.remove(slots.size() - 1);
-            if (slot.command != null) {
-                residentBytes -= slot.size;
-            }
+        if (index.isAfter(lastIndex())) {
+            return;
+        }
+        var kept = index.plus(-1);
+        int keptCommands = (int) Math.max(0, kept.value() - evictedTo().value());
+        commands.subList(keptCommands, commands.size()).clear();
+        if (kept.equals(base)) {
+            spans.clear();
+        } else {
+            var shortened = new Span(kept.value(), termAt(kept).value(), offsetOf(kept));
+            spans.subList(spanOf(kept), spans.size()).clear();
+            spans.add(shortened);
         }
         memberships.tailMap(index, true).clear();
-        evictedTo = LogIndex.min(evictedTo, lastIndex());
     }
 
     /** Forgets the entries up to {@code index}, which becomes the base. */
@@ -209,29 +231,24 @@ public final class RaftLog {
         }
         var term = termAt(index);
         var membership = membershipAt(index);
-        int count = (int) (index.value() - base.value());
-        for (var slot : slots.subList(0, count)) {
-            if (slot.command != null) {
-                residentBytes -= slot.size;
-            }
-        }
-        slots.subList(0, count).clear();
+        long offset = offsetOf(index);
+        evict(index);
+        spans.removeIf(span -> span.last() <= index.value());
         memberships.headMap(index, true).clear();
         base = index;
         baseTerm = term;
         baseMembership = membership;
-        evictedTo = LogIndex.max(evictedTo, base);
+        baseOffset = offset;
     }
 
     /** Removes all entries and sets a new base. */
     void reset(LogIndex index, Term term, Membership membership) {
-        slots.clear();
+        spans.clear();
+        commands.clear();
         memberships.clear();
-        residentBytes = 0;
         base = index;
         baseTerm = term;
         baseMembership = membership;
-        evictedTo = index;
     }
 
     /**
@@ -241,51 +258,79 @@ public final class RaftLog {
     void restore(List<Run> runs, Map<LogIndex, Membership> changes) {
         for (var run : runs) {
             long count = run.last().value() - run.first().value() + 1;
-            for (long i = 0; i < count; i++) {
-                slots.add(new Slot(run.term().value(), (int) (run.bytes() / count), null));
+            if (count > 0) {
+                spans.add(new Span(
+                        lastIndex().value() + count, run.term().value(), endOffsetOf(spans.size() - 1) + run.bytes()));
             }
         }
         memberships.putAll(changes);
-        evictedTo = lastIndex();
     }
 
     /** The last entry whose command is not in memory; the base if all are. */
     public LogIndex evictedTo() {
-        return LogIndex.max(evictedTo, base);
+        return lastIndex().plus(-commands.size());
     }
 
     /**
      * Restores commands after a restart, from the oldest needed one to {@link #evictedTo()}. Entries that were
      * truncated since are skipped.
+     *
+     * @param entries in ascending order
      */
     public void fill(List<Entry> entries) {
-        for (var entry : entries) {
-            boolean wanted = covers(entry.index()) && entry.index().isAfter(base);
-            if (wanted && slot(entry.index()).term == entry.term().value() && slot(entry.index()).command == null) {
-                slot(entry.index()).command = entry.command();
-                residentBytes += slot(entry.index()).size;
+        var newestFirst = new ArrayList<Command>();
+        var wanted = evictedTo();
+        for (int i = entries.size() - 1; i >= 0 && wanted.isAfter(base); i--) {
+            var entry = entries.get(i);
+            if (entry.index().equals(wanted) && entry.term().equals(termAt(wanted))) {
+                newestFirst.add(entry.command());
+                wanted = wanted.plus(-1);
             }
         }
-        while (evictedTo.isAfter(base) && slot(evictedTo).command != null) {
-            evictedTo = evictedTo.plus(-1);
+        Collections.reverse(newestFirst);
+        commands.addAll(0, newestFirst);
+    }
+
+    /** Removes the commands up to {@code limit} from memory. */
+    void evict(LogIndex limit) {
+        int count = (int) Math.max(
+                0, Math.min(commands.size(), limit.value() - evictedTo().value()));
+        commands.subList(0, count).clear();
+        if (count > USUAL_COMMANDS) {
+            commands.trimToSize();
         }
     }
 
-    /** Removes commands up to {@code limit} from memory, the oldest first, until at most {@code bytes} are left. */
-    void evict(LogIndex limit, long bytes) {
-        var end = LogIndex.min(limit, lastIndex());
-        evictedTo = LogIndex.max(evictedTo, base);
-        while (residentBytes > bytes && end.isAfter(evictedTo)) {
-            evictedTo = evictedTo.next();
-            var slot = slot(evictedTo);
-            if (slot.command != null) {
-                residentBytes -= slot.size;
-                slot.command = null;
+    /** The position in {@link #spans} of an entry after the base. */
+    private int spanOf(LogIndex index) {
+        int low = 0;
+        int high = spans.size() - 1;
+        while (low < high) {
+            int middle = (low + high) >>> 1;
+            if (spans.get(middle).last() >= index.value()) {
+                high = middle;
+            } else {
+                low = middle + 1;
             }
         }
+        return low;
     }
 
-    private Slot slot(LogIndex index) {
-        return slots.get((int) (index.value() - base.value() - 1));
+    /** @param position in {@link #spans}; -1 for the base */
+    private long endOffsetOf(int position) {
+        return position < 0 ? baseOffset : spans.get(position).endOffset();
+    }
+
+    /** The offset of the end of an entry: see {@link Span#endOffset}. Within a span, it is interpolated. */
+    private long offsetOf(LogIndex index) {
+        Invariant.check(covers(index), "size of %s asked of a log %s..%s", index, base, lastIndex());
+        if (index.equals(base)) {
+            return baseOffset;
+        }
+        int position = spanOf(index);
+        var span = spans.get(position);
+        long before = position == 0 ? base.value() : spans.get(position - 1).last();
+        long startOffset = endOffsetOf(position - 1);
+        return startOffset + (span.endOffset() - startOffset) * (index.value() - before) / (span.last() - before);
     }
 }

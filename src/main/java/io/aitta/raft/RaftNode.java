@@ -177,10 +177,17 @@ public final class RaftNode {
         } else {
             commitAnnounced(ready);
         }
-        // The entries that this step releases must still be in memory when they are applied.
-        state.log().evict(applied, config.residentBytes());
         Invariant.check(ready.events().isEmpty(), "events %s from persisted", ready.events());
         return ready;
+    }
+
+    /**
+     * Removes the commands of applied entries from memory. A peer that lacks them causes an {@link Effect.ReadLog}. Call
+     * this between steps, when every {@link Effect.Apply} so far has been carried out.
+     */
+    public void evictApplied() {
+        Invariant.check(!persisting, "eviction up to %s while events are being persisted", commit);
+        state.log().evict(commit);
     }
 
     /** Why an {@link Input.Propose} would be declined now; empty if it would be accepted. Changes nothing. */

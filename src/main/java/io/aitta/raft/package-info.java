@@ -20,7 +20,7 @@
  *       detected if all replicas that remember are gone or restored too.
  *   <li><b>Forced recovery</b> after the loss of a majority starts a new recovery epoch of terms. Messages of earlier
  *       ones are ignored, so nodes that come back cannot undo it.
- *   <li><b>Catching up</b> uses the log in memory, then the binlog, then a snapshot of the store
+ *   <li><b>Catching up</b> uses the node's cache of entries, then the binlog, then a snapshot of the store
  *       ({@code SnapshotServer}).
  * </ul>
  *

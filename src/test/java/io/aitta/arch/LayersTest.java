@@ -92,6 +92,17 @@ class LayersTest {
                 .check(AITTA);
     }
 
+    /** A limit that took its own fraction of the heap would be missing from the sum of the shares. */
+    @Test
+    void onlyHeapShareDividesTheHeap() {
+        noClasses()
+                .that()
+                .doNotHaveSimpleName("HeapShare")
+                .should()
+                .callMethod(Runtime.class, "maxMemory")
+                .check(AITTA);
+    }
+
     @Test
     void raftDoesNotUseProtobuf() {
         noClasses()

@@ -91,6 +91,13 @@ class SettingsTest {
     }
 
     @Test
+    void a_setting_that_the_heap_budget_has_replaced_does_not_stop_an_upgrade() {
+        Path file =
+                file("aitta.replication { resident-bytes = 1 MiB, queued-write-bytes = 8 MiB }\naitta.grpc.port = 7");
+        assertThat(Settings.load(with(file)).grpc().port()).isEqualTo(7);
+    }
+
+    @Test
     void an_unknown_key_that_is_like_no_other_is_named_too() {
         rejected(overriding("aitta.zebra.stripes", "1"), "unknown key aitta.zebra in the command line;");
         rejected(with(file("aita.grpc.port = 1")), "unknown key aita in", "did you mean aitta?");

@@ -12,6 +12,7 @@ import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import io.aitta.api.Eventually;
 import io.aitta.client.AittaClient;
+import io.aitta.common.HeapShare;
 import io.aitta.proto.v1.SetRequest;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -165,7 +166,7 @@ class PortFuzzTest {
                 CLUSTER_HEADER, littleEndian(MAX_CLUSTER_FRAME_BYTES), new byte[MAX_CLUSTER_FRAME_BYTES - 1]);
         var sockets = new ArrayList<Socket>();
         try {
-            while (sockets.size() <= Runtime.getRuntime().maxMemory() / 8 / MAX_CLUSTER_FRAME_BYTES) {
+            while (sockets.size() <= HeapShare.PEERS.bytes() / 3 / MAX_CLUSTER_FRAME_BYTES) {
                 sockets.add(send(Port.CLUSTER, incomplete));
             }
             Eventually.holds(() -> assertThat(sockets.stream().anyMatch(PortFuzzTest::isClosed))

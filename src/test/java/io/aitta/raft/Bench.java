@@ -47,7 +47,6 @@ final class Bench {
                 SizeLimits.APPEND,
                 16,
                 64,
-                4 << 20,
                 16 << 20);
     }
 

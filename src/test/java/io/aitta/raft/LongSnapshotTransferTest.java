@@ -117,6 +117,7 @@ class LongSnapshotTransferTest {
         for (long written = 0; written < bytes; written += BATCH.length) {
             primary.tell(new Input.Propose(BATCH));
             primary.acknowledge(B, primary.status().lastIndex().value());
+            primary.raft.evictApplied();
         }
         primary.tell(new Input.StoreFlushed(primary.status().commitIndex(), term(1)));
     }

@@ -214,26 +214,36 @@ class RaftNodeTest {
 
     @Test
     void entriesStayInMemoryUntilTheyAreApplied() {
-        var d = Bench.defaults();
-        var forgetful = new RaftConfig(
-                d.leaseNanos(),
-                d.driftNanos(),
-                d.staggerNanos(),
-                d.electionRetryNanos(),
-                d.retransmitNanos(),
-                d.commitNoticeNanos(),
-                d.transferNanos(),
-                d.maxAppendBytes(),
-                d.maxInFlight(),
-                d.maxUncommitted(),
-                0,
-                0);
-        var bench = Bench.blank(A, forgetful);
-        bench.tell(new Input.Bootstrap(Membership.ofVoters(A)));
-        bench.tell(new Input.WakeUp());
+        var bench = Bench.primary();
         bench.tell(new Input.Propose(new byte[] {1}));
+        bench.raft.evictApplied();
+        assertThat(bench.state.log().evictedTo()).isEqualTo(index(1));
+        bench.acknowledge(B, 2);
+        assertThat(bench.applied).hasSize(2);
+        bench.raft.evictApplied();
+        assertThat(bench.state.log().evictedTo()).isEqualTo(index(2));
+    }
+
+    @Test
+    void aPeerThatWasSentEvictedEntriesGetsTheResidentOnesWithoutDelay() {
+        var bench = Bench.primary();
+        bench.acknowledge(C, 1);
+        for (int i = 0; i <= Bench.defaults().maxInFlight(); i++) {
+            bench.tell(new Input.Propose(new byte[] {1}));
+            bench.acknowledge(B, bench.status().lastIndex().value());
+        }
+        var unsent = bench.state.log().entry(bench.status().lastIndex());
+        bench.raft.evictApplied();
         bench.tell(new Input.Propose(new byte[] {2}));
-        assertThat(bench.applied).hasSize(3);
+        bench.acknowledge(C, 2);
+        bench.acknowledge(C, 3);
+        assertThat(bench.effects).last().isInstanceOf(Effect.ReadLog.class);
+
+        bench.tell(new Input.LogRead(C, List.of(unsent)));
+
+        assertThat(bench.last(PeerMessage.Append.class, C).orElseThrow().entries())
+                .extracting(Entry::index)
+                .containsExactly(unsent.index().next());
     }
 
     @Test

@@ -16,11 +16,12 @@ class UnreadableLogTest {
     @BeforeEach
     void letCLagAndLoseB() {
         primary.tell(new Input.PeerUnreachable(C));
-        for (long written = 0; written < 2 * primary.raft.config.residentBytes(); written += 800_000) {
+        for (long written = 0; written < 8 << 20; written += 800_000) {
             primary.tell(new Input.Propose(new byte[800_000]));
             primary.acknowledge(B, primary.status().lastIndex().value());
         }
         primary.tell(new Input.StoreFlushed(primary.status().commitIndex(), term(1)));
+        primary.raft.evictApplied();
         primary.tell(new Input.PeerReachable(C));
         primary.tell(new Input.PeerUnreachable(B));
     }

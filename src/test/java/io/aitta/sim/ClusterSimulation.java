@@ -4,7 +4,6 @@ import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.common.SizeLimits;
 import io.aitta.history.Operation;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Command;
@@ -94,7 +93,6 @@ final class ClusterSimulation {
                 1 << 16,
                 4,
                 64,
-                SizeLimits.APPEND,
                 keepBytes);
         this.settings = new Reconciler.Settings(
                 random.nextInt(2, 20) * (1 + partitions / 30),

@@ -126,7 +126,6 @@ final class Plan {
                         config.maxAppendBytes(),
                         config.maxInFlight(),
                         config.maxUncommitted(),
-                        config.residentBytes(),
                         config.keepBytes());
     }
 
@@ -259,7 +258,6 @@ final class Plan {
                 maxAppendBytes,
                 random.nextInt(1, 6),
                 random.nextInt(1, 20),
-                random.nextBoolean() ? random.nextInt(0, 500) : 1 << 20,
                 random.nextBoolean() ? random.nextInt(0, 1000) : 1 << 20);
     }
 

@@ -417,6 +417,7 @@ final class SimReplica {
         if (life != Life.RUNNING || persisting != null) {
             return;
         }
+        core.evictApplied();
         var status = status();
         if (status.role() == Status.Role.PRIMARY) {
             world.isPrimary(this);

@@ -82,6 +82,9 @@ final class CheckRules {
     private static final double LOW_DISK = 0.05;
     private static final int SUGGESTED_SEEDS = 3;
 
+    /** More than all shares of the heap together. The alert in deploy/prometheus has the same limit. */
+    private static final double FULL_HEAP = 0.9;
+
     /** How long a move may wait for a known reason, such as a node that restarts, before it counts as a problem. */
     private static final long MOVE_MAY_WAIT_MILLIS = 60_000;
 
@@ -140,6 +143,7 @@ final class CheckRules {
         cluster.vitals().forEach(vitals -> certificates(vitals, withAdvice));
         if (withAdvice) {
             eachDisk(this::lowDisk);
+            cluster.vitals().forEach(this::fullHeap);
             if (minority.isEmpty()) {
                 advice();
             }
@@ -297,6 +301,18 @@ final class CheckRules {
         if (!disk.getFull()
                 && disk.getFreeBytes() < Math.max(disk.getReserveBytes() + margin, LOW_DISK * disk.getTotalBytes())) {
             about(CHECK_VERDICT_DEGRADED, CHECK_KIND_DISK, node, left(disk));
+        }
+    }
+
+    private void fullHeap(NodeVitals vitals) {
+        if (vitals.getHeapLiveBytes() > FULL_HEAP * vitals.getHeapMaxBytes()) {
+            String message = String.format(
+                    Locale.ROOT,
+                    "still uses %,d MiB of its heap of %,d MiB after garbage collection, and exits if the heap runs"
+                            + " out. Give it more memory, or add nodes; aitta info shows what takes the heap",
+                    vitals.getHeapLiveBytes() / MIB,
+                    vitals.getHeapMaxBytes() / MIB);
+            about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, vitals.getNode(), message);
         }
     }
 

@@ -7,9 +7,12 @@ import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
+import io.aitta.proto.v1.HeapShareUsage;
 import io.aitta.proto.v1.NodeStatus;
+import io.aitta.proto.v1.ProcessUsage;
 import io.aitta.proto.v1.TableStatus;
 import io.aitta.proto.v1.Traffic;
+import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
 import picocli.CommandLine.Command;
@@ -25,6 +28,8 @@ import picocli.CommandLine.Option;
                     + "sent it to. Failures do not include requests that were rejected because of bad input. KEYS "
                     + "READ/S and OPS/S are the work of a node's own replicas, whichever node got the request. A "
                     + "lag is in log entries. A CPU of 100 %% is one busy core, and MEMORY is the resident set size.",
+            "The last table has used/limit in MiB: for the heap after garbage collection (? in a node's first "
+                    + "minute), and for each share of the heap.",
             "--table prints only one table, --node only one node."
         },
         footerHeading = "With --follow, a line is printed for each change.",
@@ -85,7 +90,42 @@ final class InfoCommand extends AdminCliCommand {
                 .column("UP FOR", responded(node -> Durations.formatUptime(node.getUptimeMillis())))
                 .column("RELEASE", NodeStatus::getRelease)
                 .of(info.getNodesList());
-        return MajorityView.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables + "\n" + nodes;
+        return MajorityView.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables + "\n" + nodes
+                + heap(info.getNodesList());
+    }
+
+    /** The heap budgets of the nodes that report one; empty if none does. */
+    private static String heap(List<NodeStatus> all) {
+        var nodes = all.stream()
+                .filter(node -> node.getProcess().getHeapSharesCount() > 0)
+                .toList();
+        var table = new TextTable<NodeStatus>()
+                .column("NODE", NodeStatus::getNode)
+                .column("HEAP MIB", node -> liveHeap(node.getProcess()));
+        nodes.stream()
+                .flatMap(node -> node.getProcess().getHeapSharesList().stream())
+                .map(HeapShareUsage::getName)
+                .distinct()
+                .forEach(name ->
+                        table.column(name.replace('_', ' ').toUpperCase(Locale.ROOT), node -> share(node, name)));
+        return nodes.isEmpty() ? "" : "\n" + table.of(nodes);
+    }
+
+    private static String liveHeap(ProcessUsage process) {
+        return (process.getHeapLiveBytes() == 0 ? "?" : mebibytes(process.getHeapLiveBytes())) + "/"
+                + mebibytes(process.getHeapMaxBytes());
+    }
+
+    private static String share(NodeStatus node, String name) {
+        return node.getProcess().getHeapSharesList().stream()
+                .filter(share -> share.getName().equals(name))
+                .map(share -> mebibytes(share.getUsedBytes()) + "/" + mebibytes(share.getLimitBytes()))
+                .findAny()
+                .orElse("");
+    }
+
+    private static String mebibytes(long bytes) {
+        return String.valueOf(Math.round(bytes / (double) (1 << 20)));
     }
 
     /** Returns a cell that is empty if the node did not respond. */

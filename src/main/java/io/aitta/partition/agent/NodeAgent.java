@@ -1,5 +1,6 @@
 package io.aitta.partition.agent;
 
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
@@ -20,6 +21,7 @@ import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.NodeSample;
 import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.CertificateExpiry;
+import io.aitta.proto.v1.HeapShareUsage;
 import io.aitta.proto.v1.NodeVitals;
 import io.aitta.proto.v1.ProcessUsage;
 import io.aitta.proto.v1.Role;
@@ -45,6 +47,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -170,6 +173,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         long now = System.nanoTime();
         load.sample(now, replicas.writesOrdered(), replicas.readsServed());
         usage.sample(now);
+        node.metrics().liveHeap().sample();
         traffic.sample(now, node.metrics().requests());
         if (load.isKnown()) {
             history.sample(now, () -> NodeSample.newBuilder()
@@ -287,6 +291,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setNode(self.value())
                 .setResponded(true)
                 .setRelease(Release.CURRENT.name())
+                .setHeapLiveBytes(node.metrics().liveHeap().bytes())
+                .setHeapMaxBytes(HeapShare.heapBytes())
                 .addAllCertificates(node.certificates().get())
                 .setEpoch(node.topology().get().epoch().value());
         node.disks().get().forEach(disk -> vitals.addDisksBuilder()
@@ -318,7 +324,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                         .setAvailableCores(runtime.availableProcessors())
                         .setMemoryLimitBytes(ProcessResources.memoryLimitBytes())
                         .setHeapUsedBytes(runtime.totalMemory() - runtime.freeMemory())
-                        .setHeapMaxBytes(runtime.maxMemory()))
+                        .setHeapMaxBytes(HeapShare.heapBytes())
+                        .setHeapLiveBytes(node.metrics().liveHeap().bytes())
+                        .addAllHeapShares(heapShares()))
                 .addAllCertificates(node.certificates().get())
                 .setKeysReadPerSecond(load.readsPerSecond())
                 .setOperationsPerSecond(load.writesPerSecond())
@@ -336,6 +344,16 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             }
             return report.build();
         });
+    }
+
+    private List<HeapShareUsage> heapShares() {
+        return Stream.of(HeapShare.values())
+                .map(share -> HeapShareUsage.newBuilder()
+                        .setName(share.label())
+                        .setUsedBytes(replicas.heap().usedBytes(share))
+                        .setLimitBytes(replicas.heap().limitBytes(share))
+                        .build())
+                .toList();
     }
 
     private void putReplicas(NodeReport.Builder report, NodeQuery query) {

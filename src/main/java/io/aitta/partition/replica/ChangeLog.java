@@ -12,7 +12,6 @@ import io.aitta.storage.journal.JournalException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -20,16 +19,13 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The applied entries of one replica, for watches, incremental backups and snapshot transfers. The newest ones are read
- * from memory and the others from the binlog, both without a message to the replica.
+ * from the {@link LogCache} and the others from the binlog, both without a message to the replica.
  *
  * <p>Thread-safe. The public methods block while the binlog is read or replayed, so they are for the threads that do
  * bulk work. They throw {@link JournalException} if that fails or takes more than {@link #TIMEOUT_SECONDS}.
  */
 public final class ChangeLog {
     private static final int TIMEOUT_SECONDS = 5;
-
-    /** The approximate memory that an entry needs here, apart from its data. */
-    private static final int ENTRY_MEMORY = 128;
 
     /** @param lookedAtTo the index up to which entries were searched, which is the {@code after} of the next call */
     public record Changes(List<Changed> entries, long lookedAtTo) {
@@ -79,10 +75,11 @@ public final class ChangeLog {
     /** Incomplete while the binlog may disagree with the store: before its replay, and while a snapshot is installed. */
     private volatile CompletableFuture<Source> source = new CompletableFuture<>();
 
-    /** Consecutive entries by index. They share their data with the Raft log. Guarded by {@code this}. */
-    private final TreeMap<Long, Entry> recent = new TreeMap<>();
+    private final LogCache.Tail recent;
 
-    private long recentBytes;
+    ChangeLog(LogCache.Tail recent) {
+        this.recent = recent;
+    }
 
     /**
      * The changes that entries after {@code after} made in a span, in the log's order. Entries without changes in the
@@ -140,27 +137,11 @@ public final class ChangeLog {
      * them. They are consecutive. Empty if there are none. Does not block.
      */
     CompletionStage<List<Entry>> entriesAfter(long after, ApplyStateRecord upTo) {
-        var resident = recentAfter(after, upTo);
+        var resident =
+                recent.readIfEndsWith(after + 1, upTo.getAppliedIndex(), upTo.getAppliedTerm(), History.CHUNK_BYTES);
         return resident.isEmpty()
                 ? source.thenCompose(binlog -> binlog.entriesAfter(after, upTo))
                 : CompletableFuture.completedFuture(resident);
-    }
-
-    private synchronized List<Entry> recentAfter(long after, ApplyStateRecord upTo) {
-        var last = recent.get(upTo.getAppliedIndex());
-        if (last == null || last.term().value() != upTo.getAppliedTerm() || !recent.containsKey(after + 1)) {
-            return List.of();
-        }
-        var entries = new ArrayList<Entry>();
-        long bytes = 0;
-        for (var entry : recent.tailMap(after, false).values()) {
-            bytes += entry.size();
-            if (entry.index().isAfter(last.index()) || bytes > History.CHUNK_BYTES && !entries.isEmpty()) {
-                break;
-            }
-            entries.add(entry);
-        }
-        return entries;
     }
 
     private static <T> T await(CompletionStage<T> read) {
@@ -176,19 +157,9 @@ public final class ChangeLog {
 
     // ---- for the replica's thread -------------------------------------------------------------------------------
 
-    /** Called before the store applies the entry. The oldest entries beyond {@code maxBytes} leave the memory. */
-    synchronized void add(Entry entry, long maxBytes) {
-        recent.put(entry.index().value(), entry);
-        recentBytes += ENTRY_MEMORY + entry.size();
-        while (recentBytes > maxBytes) {
-            recentBytes -= ENTRY_MEMORY + recent.pollFirstEntry().getValue().size();
-        }
-    }
-
     /** Makes readers wait for {@link #open}. */
     synchronized void suspend() {
         recent.clear();
-        recentBytes = 0;
         if (source.isDone()) {
             source = new CompletableFuture<>();
         }

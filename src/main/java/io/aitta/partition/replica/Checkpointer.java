@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.HeapShare;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
@@ -19,8 +20,9 @@ import org.slf4j.LoggerFactory;
 public final class Checkpointer {
     /**
      * After a restart, all entries since the last checkpoint are in memory together, so they must fit into the heap.
+     * They borrow from the share of the clients, which a starting node hardly uses.
      */
-    public static final long MAX_REPLAY_BYTES = Runtime.getRuntime().maxMemory() / 8;
+    public static final long MAX_REPLAY_BYTES = HeapShare.CLIENTS.bytes() / 2;
 
     private static final Logger LOG = LoggerFactory.getLogger(Checkpointer.class);
     private static final Duration TICK = Duration.ofMillis(200);

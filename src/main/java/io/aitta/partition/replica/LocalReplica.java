@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -71,13 +72,17 @@ public final class LocalReplica {
     private final PartitionId id;
     private final ActorRef<Replica.Command> actor;
     private final ReplicaStore store;
-    private final ChangeLog changes = new ChangeLog();
+    private final ChangeLog changes;
     private final WriteLoad load = new WriteLoad();
     private final NodeClock clock;
     final StallDetector stalls;
     final DiskSpaceTracker disks;
     final WorkMemory writeMemory;
     final RemovalHistory removals;
+    final HeapBudget heap;
+    /** An entry is added before the store applies it. */
+    final LogCache.Tail cachedEntries;
+
     volatile ActorRef<ReplicaLog.Command> log;
     /** Null while the binlog is being replayed, or after it failed. */
     private volatile Status status;
@@ -116,8 +121,6 @@ public final class LocalReplica {
 
     /** The number of operations that wait to be written to the log. */
     volatile int queuedWrites;
-    /** The size in bytes of the operations that are queued, or on their way into the binlog. */
-    volatile long queuedWriteBytes;
     /** Set by {@link ExpirySweeper}. */
     volatile long expiryLagMillis;
 
@@ -137,6 +140,9 @@ public final class LocalReplica {
         this.disks = node.disks();
         this.writeMemory = node.writeMemory;
         this.removals = node.removals;
+        this.heap = node.heap();
+        this.cachedEntries = node.logCache.newTail();
+        this.changes = new ChangeLog(cachedEntries);
         this.readsServed = node.readsServed;
     }
 

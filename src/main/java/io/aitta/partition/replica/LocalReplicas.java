@@ -2,6 +2,8 @@ package io.aitta.partition.replica;
 
 import com.google.common.collect.EvictingQueue;
 import com.google.common.collect.Queues;
+import io.aitta.common.HeapBudget;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
@@ -41,11 +43,16 @@ public final class LocalReplicas {
     /** The bytes of the batches that replicas of this node have applied since it was started. */
     final LongAdder bytesApplied = new LongAdder();
 
-    /** For the large entries of all primaries. Each byte has several copies. */
-    final WorkMemory writeMemory = new WorkMemory(Runtime.getRuntime().maxMemory() / 16);
+    private final HeapBudget heap;
+
+    /** For the large entries of all primaries. */
+    final WorkMemory writeMemory;
+
+    final LogCache logCache;
+    final QueueMemory queueMemory;
 
     /** The keys that the primaries have removed lately, for Redis's WATCH. */
-    final RemovalHistory removals = new RemovalHistory(Runtime.getRuntime().maxMemory() / 64);
+    final RemovalHistory removals;
 
     private final WritePacer pacer = new WritePacer();
     private final Corruption corruption = new Corruption();
@@ -71,6 +78,19 @@ public final class LocalReplicas {
     }
 
     LocalReplicas(NodeClock clock) {
+        this(clock, new HeapBudget());
+    }
+
+    LocalReplicas(NodeClock clock, HeapBudget heap) {
+        this.heap = heap;
+        this.logCache = new LogCache(heap.pool(HeapShare.LOG_CACHE));
+        this.queueMemory = new QueueMemory(heap.pool(HeapShare.WRITE_QUEUES));
+        long largeWriteBytes = heap.limitBytes(HeapShare.LARGE_WRITES);
+        this.writeMemory = new WorkMemory(largeWriteBytes);
+        heap.measure(HeapShare.LARGE_WRITES, largeWriteBytes, writeMemory::usedBytes);
+        long removalBytes = heap.limitBytes(HeapShare.REMOVALS);
+        this.removals = new RemovalHistory(removalBytes);
+        heap.measure(HeapShare.REMOVALS, removalBytes, removals::usedBytes);
         this.clock = clock;
         corruption.whenFound(cause -> corruptSinceNanos = clock.nanos());
         this.disks = new DiskSpaceTracker(clock::nanos);
@@ -80,6 +100,11 @@ public final class LocalReplicas {
     /** Must be called before the first replica starts. */
     public void handlePublicationsWith(PublicationHandler handler) {
         publications = handler;
+    }
+
+    /** The heap budget of this node. */
+    public HeapBudget heap() {
+        return heap;
     }
 
     public WritePacer pacer() {

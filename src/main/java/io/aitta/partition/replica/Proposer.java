@@ -2,6 +2,8 @@ package io.aitta.partition.replica;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.common.HeapPool;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Evaluator;
@@ -37,9 +39,6 @@ class Proposer {
 
     private static final Logger LOG = LoggerFactory.getLogger(Proposer.class);
 
-    /** While uncommitted entries take this much memory, the next batch waits for their commit. */
-    private static final long MAX_PENDING_BYTES = 8 << 20;
-
     static final Duration ASKED_LANES_INTERVAL = Duration.ofMillis(100);
 
     /** The deadline of the write that serves waiters. If it is rejected, the next poll of any lane serves them. */
@@ -71,6 +70,7 @@ class Proposer {
     private final LocalReplica local;
     private final long batchBytes;
     private final TimeLimit timeLimit;
+    private final HeapPool.Charge uncommitted;
 
     /** Null unless this replica is the primary and has evaluated writes in {@link #term}. */
     private Evaluator evaluator;
@@ -84,6 +84,7 @@ class Proposer {
         this.local = local;
         this.batchBytes = limits.batchBytes();
         this.timeLimit = new TimeLimit(limits.executionTime().toNanos(), local::nowNanos);
+        this.uncommitted = local.heap.pool(HeapShare.UNCOMMITTED).newCharge();
     }
 
     /**
@@ -96,7 +97,7 @@ class Proposer {
 
     /** Whether the next batch may be evaluated before the earlier entries are committed. */
     boolean mayOverlap() {
-        return evaluator != null && evaluator.pendingBytes() < MAX_PENDING_BYTES;
+        return evaluator != null && !uncommitted.pool().isFull();
     }
 
     /** Evaluates the first writes. The caller must append the entry to the log. */
@@ -181,6 +182,14 @@ class Proposer {
         if (evaluator != null) {
             evaluator.close();
         }
+        uncommitted.set(0);
+    }
+
+    /** Called at each checkpoint. Frees the memory of the sessions if none was used since the last call. */
+    void evictIdleSessions() {
+        if (evaluator != null) {
+            evaluator.evictIdleSessions();
+        }
     }
 
     private void discardEvaluator() {
@@ -217,6 +226,7 @@ class Proposer {
                     .onNode(status.primary().orElseThrow().value())
                     .sharing(local.writeMemory)
                     .recordingRemovalsIn(local.removals)
+                    .chargedTo(local.heap)
                     .countingSubscribers(local::subscribersOf)
                     .atClusterVersion(local::clusterVersion)
                     .inRecoveryEpoch(status.term().recoveryEpoch());
@@ -237,6 +247,7 @@ class Proposer {
         if (status.role() != Status.Role.PRIMARY || !status.term().equals(term)) {
             discardEvaluator();
         }
+        uncommitted.set(evaluator == null ? 0 : evaluator.pendingBytes());
         if (local.isSplitting && (status.role() != Status.Role.PRIMARY || mayEvaluate(status))) {
             local.isSplitting = false;
         }

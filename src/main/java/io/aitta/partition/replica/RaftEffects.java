@@ -101,7 +101,7 @@ final class RaftEffects {
             var entry = state.durable().log().entry(index);
             local.applying = index.value();
             inFlight.applying(index);
-            local.changes().add(entry, replicaContext.replication().residentBytes());
+            local.cachedEntries.add(entry);
             long beginNanos = System.nanoTime();
             local.stalls.watch(() -> {
                 applyToStore(entry, state);

@@ -487,6 +487,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 ? "the replica of " + id + " on " + replicaContext.self() + " was removed"
                 : "node " + replicaContext.self() + " is stopping";
         requests.rejectAll(ErrorReason.STOPPING, message);
+        requests.chargeWrites();
+        local.cachedEntries.clear();
         return this;
     }
 }

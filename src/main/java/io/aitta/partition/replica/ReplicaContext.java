@@ -54,7 +54,6 @@ public record ReplicaContext(
      * Per-replica limits.
      *
      * @param queuedWrites operations waiting for a replica
-     * @param queuedWriteBytes bytes of these operations
      * @param queuedReads reads waiting for the lease or a primary
      * @param batchOperations operations in one log entry
      * @param batchBytes bytes of operations in one log entry; a larger operation gets its own entry
@@ -64,7 +63,6 @@ public record ReplicaContext(
      */
     public record ReplicaLimits(
             int queuedWrites,
-            long queuedWriteBytes,
             int queuedReads,
             int batchOperations,
             int batchBytes,

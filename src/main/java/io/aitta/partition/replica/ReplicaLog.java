@@ -275,6 +275,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                     : Effect().none();
         }
         if (command instanceof Decide decide && decide.input() instanceof Input.StoreFlushed flushed) {
+            proposer.evictIdleSessions();
             return checkpoint(flushed, state);
         }
         if (command instanceof Inspect inspect) {
@@ -344,7 +345,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     private void readForPeer(ReadLog read, BinlogState state) {
-        readLog(read.peer(), read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
+        var cached = local.cachedEntries.read(read.from().value(), read.to().value(), read.maxBytes());
+        if (cached.isEmpty()) {
+            readLog(read.peer(), read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
+        } else {
+            context.getSelf().tell(new Decide(new Input.LogRead(read.peer(), cached)));
+        }
     }
 
     private void readLog(
@@ -549,8 +555,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
     }
 
-    /** Publishes the status, and schedules the work that it calls for. */
+    /** Ends a step: publishes the status, and schedules the work that it calls for. */
     private void publish() {
+        raft.evictApplied();
         var now = publisher.publish();
         if (dueSplit(now).isPresent()) {
             context.getSelf().tell(SplitIfDue.INSTANCE);

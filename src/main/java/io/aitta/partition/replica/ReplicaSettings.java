@@ -40,11 +40,9 @@ public record ReplicaSettings(
                         SizeLimits.APPEND,
                         16,
                         replication.integer("uncommitted-batches", 1, 10_000),
-                        replication.bytes("resident-bytes", 0, 1024 * MIB),
                         replication.bytes("catch-up-bytes", 0, Integer.MAX_VALUE)),
                 new ReplicaLimits(
                         replication.integer("queued-writes", 1, 1_000_000),
-                        replication.bytes("queued-write-bytes", MIB, Integer.MAX_VALUE),
                         replication.integer("queued-reads", 1, 1_000_000),
                         replication.integer("batch-operations", 1, 100_000),
                         replication.bytes("batch-bytes", 1, SizeLimits.BATCH),

@@ -3,7 +3,6 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
-import io.aitta.kv.WorkMemory;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.Replica.Appended;
 import io.aitta.partition.replica.Replica.Read;
@@ -42,6 +41,7 @@ final class WaitingRequests {
     private final TimerScheduler<Replica.Command> timers;
     private final Supplier<ReplicaState> lifecycle;
     private final WriteQueue writes;
+    private final QueueMemory.Account writeMemory;
     private final ReadQueue reads;
     /** The batch that is being written to the binlog; null if there is none. */
     private List<Write> proposing;
@@ -69,6 +69,8 @@ final class WaitingRequests {
         this.timers = timers;
         this.lifecycle = lifecycle;
         this.writes = new WriteQueue(replicaContext.limits());
+        // Topology changes are small, and may reduce the load on this node.
+        this.writeMemory = replicaContext.replicas().queueMemory.newAccount(id.equals(PartitionId.META));
         this.reads = new ReadQueue(local, replicaContext);
     }
 
@@ -79,24 +81,20 @@ final class WaitingRequests {
             rejectLate(write);
             return;
         }
-        if (!writes.offer(write, this::queueShareBytes)) {
+        if (!writes.offer(write, writeMemory::admits)) {
             write.reject(
                     ErrorReason.OVERLOADED,
                     writes.isEmpty()
-                            ? WorkMemory.Exhausted.MESSAGE
+                            ? "too many writes wait on node " + replicaContext.self() + "; try again later"
                             : "partition " + id + " has " + writes.count() + " writes of " + writes.bytes()
                                     + " bytes waiting");
         }
         handleWaiting();
     }
 
-    /** This replica's queue limit, which keeps all replicas of the node within a twelfth of the heap. */
-    private long queueShareBytes() {
-        long others = replicaContext.replicas().all().stream()
-                .filter(replica -> replica != local)
-                .mapToLong(replica -> replica.queuedWriteBytes)
-                .sum();
-        return Runtime.getRuntime().maxMemory() / 12 - others - proposingBytes();
+    /** Charges the writes that are queued, or on their way into the binlog, to the node's heap budget. */
+    void chargeWrites() {
+        writeMemory.set(writes.bytes() + proposingBytes());
     }
 
     private long proposingBytes() {
@@ -238,6 +236,7 @@ final class WaitingRequests {
         var state = lifecycle.get();
         if (state instanceof Forwarding forwarding) {
             forwarding.successor().ifPresent(node -> forward(node, true));
+            chargeWrites();
             return;
         }
         reads.serveSessions();
@@ -253,7 +252,7 @@ final class WaitingRequests {
             handleWaiting(status, ticked);
         }
         local.queuedWrites = writes.count();
-        local.queuedWriteBytes = writes.bytes() + proposingBytes();
+        chargeWrites();
         local.requestsWait = !reads.isEmpty() || !writes.isEmpty() && proposing == null;
         if (!(reads.isEmpty() && writes.isEmpty()) && !timers.isTimerActive(Signal.TICK)) {
             timers.startSingleTimer(Signal.TICK, reads.sessionsWait() ? ReadQueue.SESSION_TIMEOUT : TICK);

@@ -1,13 +1,12 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.SizeLimits;
 import io.aitta.partition.replica.Replica.Write;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 
 /**
@@ -50,16 +49,13 @@ final class WriteQueue {
     }
 
     /**
-     * Returns whether the write was queued. An empty queue takes any that is within its share.
+     * Returns whether the write was queued. An empty queue takes any number of operations.
      *
-     * @param shareBytes a further limit for the queue's size. It applies only above {@link SizeLimits#MESSAGE}, so that
-     *     stuck partitions cannot block the others
+     * @param hasMemory whether the queue may grow to a size in bytes
      */
-    boolean offer(Write write, LongSupplier shareBytes) {
+    boolean offer(Write write, LongPredicate hasMemory) {
         long total = bytes + write.bytes();
-        boolean fitsQueue = writes.isEmpty()
-                || count + write.count() <= limits.queuedWrites() && total <= limits.queuedWriteBytes();
-        boolean fits = fitsQueue && (total <= SizeLimits.MESSAGE || total <= shareBytes.getAsLong());
+        boolean fits = (writes.isEmpty() || count + write.count() <= limits.queuedWrites()) && hasMemory.test(total);
         if (fits) {
             writes.addLast(write);
             count += write.count();

@@ -1,5 +1,6 @@
 package io.aitta.partition.transport;
 
+import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -27,7 +28,7 @@ final class ChannelMemory {
         this.maxOfferedBytes = maxOfferedBytes;
         this.heapBytes = heapBytes;
         this.consumers = consumers;
-        maxIncomingBytes = (int) Math.min(heapBytes / 32, 1 << 30);
+        maxIncomingBytes = (int) Math.min(HeapShare.PEERS.bytesOf(heapBytes) / 3, 1 << 30);
         incomingBytes = new Semaphore(maxIncomingBytes, true);
     }
 
@@ -40,14 +41,20 @@ final class ChannelMemory {
         offeredBytes.addAndGet(deltaBytes);
     }
 
-    /** The limit for the messages that were {@link DataTransport#send sent} and wait for one connection. */
+    /** The limit for the messages that were {@link DataTransport#send sent} and wait for one connection. They are
+     * responses, which the requesting node has charged to its clients. */
     long maxSentBytes() {
-        return heapBytes / 8;
+        return HeapShare.CLIENTS.bytesOf(heapBytes) / 2;
     }
 
     /** A larger message cannot be received. */
     long maxMessageBytes() {
-        return Math.min(heapBytes / 4, SizeLimits.ENTRY);
+        return Math.min(HeapShare.CLIENTS.bytesOf(heapBytes), SizeLimits.ENTRY);
+    }
+
+    /** The memory of the messages that are being received, in bytes. */
+    long incomingBytes() {
+        return maxIncomingBytes - incomingBytes.availablePermits();
     }
 
     /** Charges a message before it is read. Returns false if the memory has not become free in time. */

@@ -1,6 +1,7 @@
 package io.aitta.partition.transport;
 
 import com.google.common.primitives.Ints;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.PeerGreeting;
@@ -64,9 +65,15 @@ final class DataConnections implements DataTransport {
         this.self = self;
         this.process = process;
         this.replication = replication;
-        // The operations of waiting requests are already charged to their clients, so these may take more.
-        requestMemory = new ChannelMemory(heapBytes / 8, heapBytes, consumers);
-        bulkMemory = new ChannelMemory(heapBytes / 16, heapBytes, consumers);
+        // The operations of waiting requests are already charged to their clients, so they need no share of their own.
+        long clientBytes = HeapShare.CLIENTS.bytesOf(heapBytes);
+        requestMemory = new ChannelMemory(clientBytes / 2, heapBytes, consumers);
+        bulkMemory = new ChannelMemory(clientBytes / 4, heapBytes, consumers);
+    }
+
+    /** See {@link PeerConnections#incomingBytes}. */
+    long incomingBytes() {
+        return requestMemory.incomingBytes() + bulkMemory.incomingBytes();
     }
 
     /** See {@link PeerConnections#holdBulkUntil}. */

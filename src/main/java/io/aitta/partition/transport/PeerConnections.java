@@ -1,6 +1,7 @@
 package io.aitta.partition.transport;
 
 import com.google.common.primitives.Ints;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
 import io.aitta.health.HealthMonitor;
@@ -133,7 +134,7 @@ public final class PeerConnections implements AutoCloseable {
      * @param consumers runs the actors to which the listeners pass most messages
      */
     public DataTransport data(HealthMonitor health, Executor consumers) {
-        return data(health, consumers, Runtime.getRuntime().maxMemory());
+        return data(health, consumers, HeapShare.heapBytes());
     }
 
     DataTransport data(HealthMonitor health, Executor consumers, long heapBytes) {
@@ -149,6 +150,11 @@ public final class PeerConnections implements AutoCloseable {
      */
     public void onRejected(Consumer<PeerGreeting> listener) {
         rejectionListener = listener;
+    }
+
+    /** The heap that the messages take which are being received on the data connections, in bytes. */
+    public long incomingBytes() {
+        return Optional.ofNullable(data).map(DataConnections::incomingBytes).orElse(0L);
     }
 
     private void withData(Consumer<DataConnections> action) {

@@ -17,6 +17,9 @@ public final class BinlogState {
     private final History history;
     private long sequenceNumber;
 
+    /** Where {@link RowIndex#thinOut} continues. It omits restored entries, of which the log knows only the average size. */
+    private LogIndex thinnedTo;
+
     public BinlogState() {
         this(new PersistentState(), new RowIndex(), new History(), 0);
     }
@@ -26,6 +29,7 @@ public final class BinlogState {
         this.rows = rows;
         this.history = history;
         this.sequenceNumber = sequenceNumber;
+        this.thinnedTo = durable.log().lastIndex();
     }
 
     public PersistentState durable() {
@@ -54,6 +58,10 @@ public final class BinlogState {
         } else if (event instanceof BinlogEvent.SnapshotInstalled
                 && durable.log().runs().isEmpty()) {
             rows.clear();
+            thinnedTo = durable.log().base();
+        } else if (event instanceof BinlogEvent.CheckpointTaken) {
+            var log = durable.log();
+            thinnedTo = rows.thinOut(log, thinnedTo, LogIndex.min(durable.checkpoint(), log.lastIndex()));
         }
         rows.trimTo(durable.log().base());
         return this;

@@ -1,6 +1,7 @@
 package io.aitta.storage.journal;
 
 import io.aitta.raft.LogIndex;
+import io.aitta.raft.RaftLog;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -8,6 +9,9 @@ import java.util.TreeMap;
  * Maps log indexes to journal rows. The two numberings differ: votes and checkpoints also need rows, a row may have
  * several entries, and entries that replace a truncated tail get new rows. Usually both increase by one, so consecutive
  * rows are stored as runs. A checkpoint contains all runs and must fit into one row.
+ *
+ * <p>A partition with few writes has a checkpoint between any two entries, and so a run for each entry. Therefore old runs
+ * are {@link #thinOut thinned out}.
  */
 public final class RowIndex {
     /**
@@ -16,6 +20,13 @@ public final class RowIndex {
      * @param row the first row
      */
     record Run(long row, long rows) {}
+
+    /** An index with at most this many runs is not worth thinning out. */
+    private static final int FEW_RUNS = 32;
+
+    // The most that a reader has to skip. Even with the error of RaftLog.bytesAfter, it is less than one read returns.
+    private static final int MAX_SKIPPED_ROWS = 1024;
+    private static final int MAX_SKIPPED_BYTES = 128 << 10;
 
     /** The runs, by the log index of the first entry in their first row. */
     private final TreeMap<LogIndex, Run> runs = new TreeMap<>();
@@ -49,6 +60,35 @@ public final class RowIndex {
         if (keep != null) {
             runs.headMap(keep, false).clear();
         }
+    }
+
+    /**
+     * Forgets runs that begin shortly after an earlier one. {@link #rowOf} then returns a row of the earlier run, and the
+     * reader skips entries. The rows of entries after {@code to} stay exact, and so does the last row.
+     *
+     * @param from runs that begin at or before this entry stay
+     * @return the {@code from} of the next call
+     */
+    LogIndex thinOut(RaftLog log, LogIndex from, LogIndex to) {
+        var kept = runs.higherEntry(LogIndex.max(from, log.base()));
+        if (kept == null || runs.size() <= FEW_RUNS) {
+            return from;
+        }
+        for (var run = runs.higherEntry(kept.getKey()); run != null; run = runs.higherEntry(run.getKey())) {
+            var next = runs.higherEntry(run.getKey());
+            if (next == null || next.getKey().isAfter(to)) {
+                break;
+            }
+            long skippedBytes = log.bytesAfter(kept.getKey().plus(-1))
+                    - log.bytesAfter(next.getKey().plus(-1));
+            if (next.getValue().row() - kept.getValue().row() <= MAX_SKIPPED_ROWS
+                    && skippedBytes <= MAX_SKIPPED_BYTES) {
+                runs.remove(run.getKey());
+            } else {
+                kept = run;
+            }
+        }
+        return kept.getKey().plus(-1);
     }
 
     public void clear() {

@@ -1,6 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.common.primitives.Longs;
+import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.SlotRanges;
@@ -37,7 +38,7 @@ public final class RocksStore implements Store {
     private final Engine engine;
     private final RowCache cache;
     private final TimeLimit timeLimit;
-    private final WorkMemory workMemory = new WorkMemory(Runtime.getRuntime().maxMemory() / 8);
+    private final WorkMemory workMemory = new WorkMemory(HeapShare.LARGE_READS.bytes());
     private final Map<PartitionId, RocksReplica> replicas = new ConcurrentHashMap<>();
     private final Set<RowSnapshot> openSnapshots = ConcurrentHashMap.newKeySet();
     private final AtomicInteger lastDataId = new AtomicInteger();
@@ -55,6 +56,17 @@ public final class RocksStore implements Store {
 
     WorkMemory workMemory() {
         return workMemory;
+    }
+
+    /** The use of {@link HeapShare#LARGE_READS}, in bytes. */
+    public long largeReadBytes() {
+        return workMemory.usedBytes();
+    }
+
+    /** The use of {@link HeapShare#ROW_CACHE}, in bytes. */
+    public long rowCacheBytes() {
+        var statistics = cache.statistics();
+        return statistics.cleanBytes() + statistics.dirtyBytes();
     }
 
     TimeLimit timeLimit() {

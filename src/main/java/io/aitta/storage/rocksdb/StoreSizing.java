@@ -1,6 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import com.sun.management.OperatingSystemMXBean;
+import io.aitta.common.HeapShare;
 import java.lang.management.ManagementFactory;
 
 /**
@@ -18,7 +19,7 @@ public record StoreSizing(long memoryBytes, long heapBytes, int cores) {
     public static StoreSizing ofThisMachine() {
         var runtime = Runtime.getRuntime();
         var system = (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
-        return new StoreSizing(system.getTotalMemorySize(), runtime.maxMemory(), runtime.availableProcessors());
+        return new StoreSizing(system.getTotalMemorySize(), HeapShare.heapBytes(), runtime.availableProcessors());
     }
 
     /** An eighth of the memory outside of the heap. The operating system caches compressed blocks in the rest. */
@@ -34,7 +35,7 @@ public record StoreSizing(long memoryBytes, long heapBytes, int cores) {
 
     /** Most of the heap is for requests, entries and replies. */
     public long rowCacheBytes() {
-        return heapBytes / 8;
+        return HeapShare.ROW_CACHE.bytesOf(heapBytes);
     }
 
     /** The number of compactions that may run at the same time. */

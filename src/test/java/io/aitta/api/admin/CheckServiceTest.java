@@ -466,6 +466,24 @@ class CheckServiceTest {
     }
 
     @Test
+    void aHeapThatStaysFullIsReportedButDoesNotBlockARestart() {
+        nodes.report(
+                new NodeId("n003"),
+                report -> report.getVitalsBuilder().setHeapMaxBytes(GIB).setHeapLiveBytes(900L << 20));
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList()).isEmpty();
+
+        nodes.report(
+                new NodeId("n003"),
+                report -> report.getVitalsBuilder().setHeapMaxBytes(GIB).setHeapLiveBytes(1_002L << 20));
+        finds(
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_NODE,
+                "node n003 still uses 1,002 MiB of its heap of 1,024 MiB after garbage collection, and exits if the heap"
+                        + " runs out. Give it more memory, or add nodes; aitta info shows what takes the heap");
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    @Test
     void aDiskThatFillsUpIsReported() {
         vitals("n003", 12, 0, 4 * GIB);
         finds(

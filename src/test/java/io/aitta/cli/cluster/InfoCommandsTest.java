@@ -6,10 +6,12 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.SingleNodeFixture;
 import io.aitta.cli.Shell;
 import io.aitta.client.transport.GrpcProxy;
+import io.aitta.common.HeapShare;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
+import io.aitta.proto.v1.HeapShareUsage;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.ProcessUsage;
@@ -65,7 +67,13 @@ class InfoCommandsTest extends SingleNodeFixture {
                                 .setDiskFreeBytes(4L << 30)
                                 .setProcess(ProcessUsage.newBuilder()
                                         .setCpuCores(1.254)
-                                        .setResidentBytes(3L << 29))
+                                        .setResidentBytes(3L << 29)
+                                        .setHeapLiveBytes(200 << 20)
+                                        .setHeapMaxBytes(1 << 30)
+                                        .addHeapShares(HeapShareUsage.newBuilder()
+                                                .setName("row_cache")
+                                                .setUsedBytes(100 << 20)
+                                                .setLimitBytes(128 << 20)))
                                 .setUptimeMillis(61_000))
                         .addNodes(NodeStatus.newBuilder()
                                 .setNode("n2")
@@ -88,7 +96,24 @@ class InfoCommandsTest extends SingleNodeFixture {
                         NODE  STATE  READS/S  WRITES/S  FAILED/S  KEYS READ/S  OPS/S  CPU    MEMORY   STORE    BINLOGS  DISK FREE           PRIMARIES  REPLICAS  MAX LAG  UP FOR  RELEASE
                         n1    up     1234     2.3       0         0            0      125 %  1.5 GiB  2.0 MiB  512 B    4.0 GiB of 8.0 GiB          6        16  0        1m1s    0.1.0
                         n2    down   -        -         -         -            -      -      -        -        -        -                           0        16  -        -       -
+
+                        NODE  HEAP MIB  ROW CACHE
+                        n1    200/1024  100/128
                         """);
+    }
+
+    @Test
+    void aRealNodeReportsEveryShareOfItsHeap() throws Exception {
+        var shares = new ObjectMapper()
+                .readTree(shell.run("-o", "json", "info").out())
+                .at("/nodes/0/process/heap_shares");
+        assertThat(shares).hasSize(HeapShare.values().length);
+        for (var share : HeapShare.values()) {
+            assertThat(shares.get(share.ordinal()).get("name").asText()).isEqualTo(share.label());
+            assertThat(shares.get(share.ordinal()).get("limit_bytes").asLong()).isPositive();
+        }
+        assertThat(shares.get(HeapShare.CLIENTS.ordinal()).get("used_bytes").asLong())
+                .isPositive();
     }
 
     @Test

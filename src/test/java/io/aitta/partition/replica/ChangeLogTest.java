@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.HeapPool;
 import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.KeySpan;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -39,6 +40,7 @@ class ChangeLogTest {
         final TreeMap<Long, EventRow> rows = new TreeMap<>();
         final Corruption corruption = new Corruption();
         BinlogState state = new BinlogState();
+        LogCache.Tail cached;
         ChangeLog log;
         ApplyStateRecord applied = ApplyStateRecord.getDefaultInstance();
         Runnable beforeNextRead = () -> {};
@@ -49,7 +51,8 @@ class ChangeLogTest {
 
         void restart() {
             state = BinlogCodec.decodeState(BinlogCodec.encode(state));
-            log = new ChangeLog();
+            cached = new LogCache(new HeapPool(3000)).newTail();
+            log = new ChangeLog(cached);
             log.open(new BinlogHistory(state.history(), this::read, corruption));
         }
 
@@ -235,7 +238,7 @@ class ChangeLogTest {
     @Test
     void theNewestEntriesAreReadFromMemory() {
         for (int i = 1; i <= 5; i++) {
-            binlog.log.add(binlog.write(set("a", 1000)), 3000);
+            binlog.cached.add(binlog.write(set("a", 1000)));
         }
         binlog.rows.clear();
         assertThat(binlog.all(3)).containsExactly("4 a", "5 a");

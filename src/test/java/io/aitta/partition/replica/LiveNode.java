@@ -128,10 +128,9 @@ public final class LiveNode implements AutoCloseable {
                         SizeLimits.APPEND,
                         16,
                         256,
-                        1 << 20,
                         1 << 10),
                 new ReplicaContext.ReplicaLimits(
-                        1_000, 16 << 20, 1_000, 256, 512 << 10, 16 << 20, Duration.ofDays(30), Duration.ofSeconds(5)),
+                        1_000, 1_000, 256, 512 << 10, 16 << 20, Duration.ofDays(30), Duration.ofSeconds(5)),
                 snapshotLimits,
                 store,
                 journal.binlogs(),

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.LiveFiles;
+import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.Operations;
 import io.aitta.kv.TestOperations;
@@ -14,11 +15,13 @@ import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Write;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.raft.Command;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.StalledDisk;
+import java.lang.ref.WeakReference;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -61,6 +64,32 @@ class ReplicaLimitsTest extends LiveGroup {
         var again = node("n2", dir.resolve("n2"));
         again.review();
         again.await("n2 has caught up", () -> reached(again) == reached(first));
+    }
+
+    /** Otherwise the node could not take the memory back from an idle replica. */
+    @Test
+    void onlyTheNodesCacheHoldsAppliedEntries() {
+        start(Statuses.N1, Statuses.N2);
+        var applied = new CopyOnWriteArrayList<WeakReference<Command>>();
+        for (var node : nodes) {
+            node.replicas.get(P).appliedListeners().add(entry -> {
+                if (entry.command() instanceof Command.Data) {
+                    applied.add(new WeakReference<>(entry.command()));
+                }
+            });
+        }
+        var primary = primary().orElseThrow();
+        primary.write(P, "k", new byte[100_000]);
+        primary.await("both have applied it", () -> applied.size() >= 2);
+        for (var node : nodes) {
+            assertThat(node.replicas.heap().usedBytes(HeapShare.LOG_CACHE)).isGreaterThan(100_000);
+            node.replicas.get(P).cachedEntries.clear();
+        }
+
+        primary.await("the entries are collected", () -> {
+            System.gc();
+            return applied.stream().allMatch(command -> command.refersTo(null));
+        });
     }
 
     /** The request has more bytes than a message between nodes. */

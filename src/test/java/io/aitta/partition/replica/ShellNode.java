@@ -3,6 +3,8 @@ package io.aitta.partition.replica;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.LiveFiles;
+import io.aitta.common.HeapBudget;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -76,6 +78,17 @@ final class ShellNode {
         this.storeDirectory = world.directory.resolve(id + "-0");
     }
 
+    /** The replicas evict one another's log entries. On n2, the binlog and the store have to serve everything. */
+    private long heapLimit(HeapShare share) {
+        boolean cachesNothing = id.value().equals("n2");
+        return switch (share) {
+            case LOG_CACHE -> cachesNothing ? 0 : 256 << 10;
+            case SESSIONS -> cachesNothing ? 0 : 1 << 20;
+            case WRITE_QUEUES -> 3 << 20;
+            default -> share.bytesOf(1 << 30);
+        };
+    }
+
     SimulatedDisk disk() {
         return disk;
     }
@@ -111,6 +124,16 @@ final class ShellNode {
         }
     }
 
+    /** At rest, only the caches may hold memory. A charge that is never released would in time block all writes. */
+    void checkHeapIsReleased() {
+        for (var share : List.of(HeapShare.WRITE_QUEUES, HeapShare.UNCOMMITTED, HeapShare.LARGE_WRITES)) {
+            long used = process.replicas.heap().usedBytes(share);
+            if (used != 0) {
+                throw world.failed(id + " is at rest, but has charged " + used + " bytes to " + share);
+            }
+        }
+    }
+
     /** Kills the process as a loss of power does: data that the store had not flushed to disk is lost. */
     void kill() {
         process.virtual.kill();
@@ -135,7 +158,8 @@ final class ShellNode {
     final class Process {
         final VirtualProcess virtual = new VirtualProcess(world.time, world.random);
         final Directory directory = new Directory();
-        final LocalReplicas replicas = new LocalReplicas(new NodeClock(this::wallMillis, this::nanos));
+        final LocalReplicas replicas = new LocalReplicas(
+                new NodeClock(this::wallMillis, this::nanos), new HeapBudget(ShellNode.this::heapLimit));
         final Store store = RocksStore.open(storeDirectory, 1 << 20, NEVER_FULL);
         final NodeRpcClient calls;
         final PartitionRouter router;
@@ -197,10 +221,9 @@ final class ShellNode {
                             SizeLimits.APPEND,
                             4,
                             8,
-                            256 << 10,
                             1 << 10),
                     new ReplicaContext.ReplicaLimits(
-                            24, 2 << 20, 12, 8, 512 << 10, 1 << 20, Duration.ofDays(30), Duration.ofSeconds(5)),
+                            24, 12, 8, 512 << 10, 1 << 20, Duration.ofDays(30), Duration.ofSeconds(5)),
                     snapshotLimits,
                     FaultyStore.of(store, world.planted),
                     disk.binlogs(),

@@ -104,6 +104,7 @@ final class ShellWorld implements AutoCloseable {
         clients.forEach(ShellClient::checkAllResponded);
         queues.forEach(ShellQueue::check);
         topology.partitions().forEach(this::checkReplicasAreEqual);
+        nodes.values().forEach(ShellNode::checkHeapIsReleased);
         var verdict = Linearizability.check(history);
         trace("the history is %s", verdict.getClass().getSimpleName());
         if (verdict instanceof Linearizability.Result.NotLinearizable wrong) {

@@ -2,44 +2,62 @@ package io.aitta.partition.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.HeapPool;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.LongSupplier;
+import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class WriteQueueTest {
     private static final long NOW = 1_000;
-    private static final LongSupplier WHOLE_HEAP = () -> Long.MAX_VALUE;
+    private static final LongPredicate WHOLE_HEAP = bytes -> true;
 
     @Test
     void operationsAndBytesAreBoundedButAnEmptyQueueTakesAnyBatch() {
-        var queue = new WriteQueue(limits(3, 25, 10, 1_000));
+        var queue = new WriteQueue(limits(3, 10, 1_000));
         assertThat(queue.offer(write(1, 5, 10), WHOLE_HEAP)).isTrue();
         queue.drain(write -> {});
         assertThat(queue.offer(write(2, 2, 10), WHOLE_HEAP)).isTrue();
         assertThat(queue.offer(write(3, 2, 1), WHOLE_HEAP)).isFalse();
-        assertThat(queue.offer(write(4, 1, 10), WHOLE_HEAP)).isFalse();
-        assertThat(queue.offer(write(5, 1, 5), WHOLE_HEAP)).isTrue();
+        assertThat(queue.offer(write(4, 1, 10), bytes -> bytes <= 25)).isFalse();
+        assertThat(queue.offer(write(5, 1, 5), bytes -> bytes <= 25)).isTrue();
         assertThat(queue.count()).isEqualTo(3);
         assertThat(queue.bytes()).isEqualTo(25);
     }
 
     @Test
-    void whileOtherQueuesOfTheNodeAreFullAQueueStillTakesOneMebibyte() {
-        var queue = new WriteQueue(limits(100, 16 << 20, 10, 1_000));
-        assertThat(queue.offer(write(0, 1, 2 << 20), () -> 0)).isFalse();
-        assertThat(queue.offer(write(1, 2, 256 << 10), () -> 0)).isTrue();
-        assertThat(queue.offer(write(2, 2, 256 << 10), () -> 0)).isTrue();
-        assertThat(queue.offer(write(3, 2, 256 << 10), () -> 0)).isFalse();
-        assertThat(queue.offer(write(3, 2, 256 << 10), () -> 2 << 20)).isTrue();
+    void aWriteOfAnySizePassesAloneAndMeanwhileOtherQueuesStillTakeOneMebibyte() {
+        var node = new QueueMemory(new HeapPool(7 << 20));
+        var large = node.newAccount(false);
+        var other = node.newAccount(false);
+        assertThat(large.admits(64 << 20)).isTrue();
+        large.set(64 << 20);
+        assertThat(other.admits(1 << 20)).isTrue();
+        assertThat(other.admits(2 << 20)).isFalse();
+        large.set(0);
+        assertThat(other.admits(2 << 20)).isTrue();
+    }
+
+    @Test
+    void shortQueuesAreLimitedForTheNodeButTheTopologyCanStillChange() {
+        var pool = new HeapPool(7 << 20);
+        var node = new QueueMemory(pool);
+        for (int partition = 0; partition < 4_000; partition++) {
+            var queue = node.newAccount(false);
+            if (queue.admits(512 << 10)) {
+                queue.set(512 << 10);
+            }
+        }
+        assertThat(pool.usedBytes()).isEqualTo(7 << 20);
+        assertThat(node.newAccount(true).admits(512 << 10)).isTrue();
     }
 
     @Test
     void anEntryTakesWholeWritesUpToItsLimitsAndAtLeastOne() {
-        var queue = new WriteQueue(limits(100, 1_000, 10, 25));
+        var queue = new WriteQueue(limits(100, 10, 25));
         queue.offer(write(1, 1, 10), WHOLE_HEAP);
         queue.offer(write(2, 1, 10), WHOLE_HEAP);
         queue.offer(write(3, 3, 30), WHOLE_HEAP);
@@ -55,7 +73,7 @@ class WriteQueueTest {
 
     @Test
     void lateWritesGoIntoNoBatch() {
-        var queue = new WriteQueue(limits(100, 1_000, 10, 1_000));
+        var queue = new WriteQueue(limits(100, 10, 1_000));
         queue.offer(write(1, operations(2, 1), NOW), WHOLE_HEAP);
         queue.offer(write(2, 1, 1), WHOLE_HEAP);
         var late = new ArrayList<Replica.Write>();
@@ -67,7 +85,7 @@ class WriteQueueTest {
 
     @Test
     void writesThatArePutBackComeFirst() {
-        var queue = new WriteQueue(limits(100, 1_000, 2, 1_000));
+        var queue = new WriteQueue(limits(100, 2, 1_000));
         queue.offer(write(1, 2, 1), WHOLE_HEAP);
         queue.offer(write(2, 2, 1), WHOLE_HEAP);
         queue.putBack(queue.takeBatch(2, NOW, late -> {}));
@@ -79,7 +97,7 @@ class WriteQueueTest {
 
     @Test
     void aWriteIsTakenOutOnlyIfAllItsOperationsMatch() {
-        var queue = new WriteQueue(limits(100, 1_000, 100, 1_000));
+        var queue = new WriteQueue(limits(100, 100, 1_000));
         queue.offer(write(1, List.of(new byte[1], new byte[9]), NOW + 1), WHOLE_HEAP);
         queue.offer(write(2, 2, 9), WHOLE_HEAP);
         var out = new ArrayList<Replica.Write>();
@@ -89,9 +107,9 @@ class WriteQueueTest {
         assertThat(queue.bytes()).isEqualTo(10);
     }
 
-    private static ReplicaLimits limits(int writes, long bytes, int batchOperations, int batchBytes) {
+    private static ReplicaLimits limits(int writes, int batchOperations, int batchBytes) {
         return new ReplicaLimits(
-                writes, bytes, 10, batchOperations, batchBytes, 1 << 20, Duration.ofDays(30), Duration.ofSeconds(5));
+                writes, 10, batchOperations, batchBytes, 1 << 20, Duration.ofDays(30), Duration.ofSeconds(5));
     }
 
     private static Replica.Write write(long group, int operations, int size) {

@@ -2,6 +2,7 @@ package io.aitta.partition.routing;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.Commands;
@@ -76,7 +77,9 @@ final class LanePrimary {
     }
 
     private Evaluator newEvaluator() {
-        return store.newEvaluator().onNode(world.planted == LaneBug.POPS_FOR_SILENT_NODE ? LaneJobs.MORTAL_NODE : "n1");
+        return store.newEvaluator()
+                .onNode(world.planted == LaneBug.POPS_FOR_SILENT_NODE ? LaneJobs.MORTAL_NODE : "n1")
+                .chargedTo(world.heap);
     }
 
     /** It ignores deadlines, so an attempt may be arbitrarily late. */
@@ -282,6 +285,7 @@ final class LanePrimary {
     }
 
     private void replaceEvaluator() {
+        evaluator.close();
         evaluator = newEvaluator();
         registered.clear();
         endPolls(poll -> true);
@@ -328,6 +332,7 @@ final class LanePrimary {
 
     void checkAtRest() {
         world.check(registered.isEmpty(), () -> id + " still has the waiters " + registered.values());
+        world.check(world.heap.usedBytes(HeapShare.WAITERS) == 0, () -> "waiters that are gone are still charged");
         checkMailboxesAreEmpty();
         world.ledger.checkLists(store);
     }

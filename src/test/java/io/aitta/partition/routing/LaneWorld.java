@@ -1,5 +1,7 @@
 package io.aitta.partition.routing;
 
+import io.aitta.common.HeapBudget;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.MemoryPartition;
@@ -40,6 +42,9 @@ final class LaneWorld {
     /** Then the partitions keep fewer sessions than there are lanes. */
     final boolean evictsSessions;
 
+    /** That of all primaries. In half of the worlds, they unload their sessions and mailboxes whenever they can. */
+    final HeapBudget heap;
+
     final VirtualTime time = new VirtualTime();
     final LaneLedger ledger = new LaneLedger(this);
 
@@ -70,6 +75,7 @@ final class LaneWorld {
         this.hostility = pick(List.of(0.2, 1.0, 1.0, 2.5));
         this.hasTinyMailboxes = random.nextInt(4) == 0;
         this.evictsSessions = random.nextInt(3) == 0 || hasTinyMailboxes;
+        this.heap = new HeapBudget(share -> share == HeapShare.SESSIONS && seed % 2 == 0 ? 0 : Long.MAX_VALUE);
     }
 
     /** @throws AssertionError telling what went wrong */

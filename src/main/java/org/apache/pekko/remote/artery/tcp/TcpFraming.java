@@ -1,5 +1,6 @@
 package org.apache.pekko.remote.artery.tcp;
 
+import io.aitta.common.HeapShare;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
@@ -32,7 +33,7 @@ public final class TcpFraming extends GraphStage<FlowShape<ByteString, EnvelopeB
     /** Frames up to this size are exempt from the shared limit, so that heartbeats always pass. */
     private static final int SMALL_FRAME_BYTES = 16 << 10;
 
-    private static final long MAX_BUFFERED_BYTES = Runtime.getRuntime().maxMemory() / 8;
+    private static final long MAX_BUFFERED_BYTES = HeapShare.PEERS.bytes() / 3;
     /** The buffers of incomplete frames of all connections. Static, because all nodes of a JVM share one heap. */
     private static final AtomicLong BUFFERED_BYTES = new AtomicLong();
 

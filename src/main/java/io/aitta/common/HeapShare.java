@@ -1,0 +1,66 @@
+package io.aitta.common;
+
+import java.util.Locale;
+
+/**
+ * The division of a node's heap. Memory that grows with clients, requests or data is charged to one of these shares, and
+ * is limited for the whole node, because tables split by themselves and nobody chooses the number of partitions.
+ *
+ * <p>The shares add up to seven eighths of the heap. The rest is for the fixed cost of the node and of its replicas, and
+ * for the garbage collector. A request that is larger than its share may pass alone.
+ */
+public enum HeapShare {
+    /** Connections, requests and unsent responses. The default of {@code aitta.limits.memory}. */
+    CLIENTS(16),
+    /** Rows that were recently read or written. The default of {@code aitta.store.row-cache}. */
+    ROW_CACHE(8),
+    /** Applied log entries, for watchers and lagging replicas. Evicted entries are read from the binlog. */
+    LOG_CACHE(1),
+    /** The sessions of primaries. Evicted sessions are read from the store. */
+    SESSIONS(1),
+    /** The keys that primaries have removed lately, for Redis's WATCH. An eviction aborts the transactions from before it. */
+    REMOVALS(1),
+    /** Blocked commands at primaries. When it is full, further ones are rejected. */
+    WAITERS(2),
+    /** Writes that wait for a replica's log. When it is full, further ones are rejected. */
+    WRITE_QUEUES(7),
+    /** The effects of uncommitted entries. When it is full, a primary appends an entry only after its last has committed. */
+    UNCOMMITTED(1),
+    /** Large reads in progress. When it is full, further ones are rejected. */
+    LARGE_READS(5),
+    /** Large writes in progress, each byte of which has several copies. When it is full, further ones are rejected. */
+    LARGE_WRITES(4),
+    /** Published messages: half for those that wait to be sent, and a quarter each for unconfirmed ones and channel names. */
+    PUB_SUB(4),
+    /** Messages from other nodes that are being received: a third each for requests, bulk data and the cluster port. */
+    PEERS(6);
+
+    private static final int PARTS_PER_HEAP = 64;
+
+    private final int parts;
+
+    HeapShare(int parts) {
+        this.parts = parts;
+    }
+
+    /** The maximum heap of this process, in bytes. */
+    public static long heapBytes() {
+        // The JVM reports Long.MAX_VALUE if it has no limit.
+        return Math.min(Runtime.getRuntime().maxMemory(), 1L << 40);
+    }
+
+    /** The size of this share in this process, in bytes. */
+    public long bytes() {
+        return bytesOf(heapBytes());
+    }
+
+    /** The size of this share in a heap of {@code heapBytes}, in bytes. */
+    public long bytesOf(long heapBytes) {
+        return heapBytes * parts / PARTS_PER_HEAP;
+    }
+
+    /** The name in metrics and in the API, such as {@code row_cache}. */
+    public String label() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+}

@@ -33,7 +33,7 @@ RUN groupadd --system --gid 10001 aitta \
     && chmod 0700 /var/lib/aitta
 # Java keeps DNS responses for 5 s instead of 30 s, so that a node with a new address is found soon.
 ENV PATH="/opt/aitta/bin:${PATH}" \
-    AITTA_JAVA_OPTS="-XX:MaxRAMPercentage=50 -XX:+ExitOnOutOfMemoryError -Dsun.net.inetaddr.ttl=5"
+    AITTA_JAVA_OPTS="-XX:+ExitOnOutOfMemoryError -Dsun.net.inetaddr.ttl=5"
 # A number, because Kubernetes cannot tell from a name that the user is not root.
 USER 10001:10001
 WORKDIR /var/lib/aitta

@@ -33,8 +33,8 @@ extraEnv: []
 # More volumes for the nodes, for example with a quota file.
 extraVolumes: []
 extraVolumeMounts: []
-# Options for the Java VM of a node.
-javaOptions: "-XX:MaxRAMPercentage=50 -Dsun.net.inetaddr.ttl=5"
+# Options for the Java VM of a node. The heap is half of resources.limits.memory, unless -Xmx is given here.
+javaOptions: "-Dsun.net.inetaddr.ttl=5"
 
 # Set no CPU limit, because a node that is throttled for a second looks dead.
 resources:

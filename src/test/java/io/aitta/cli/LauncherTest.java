@@ -126,6 +126,8 @@ class LauncherTest {
         Result serve = run(Map.of("AITTA_JAVA_OPTS", "-Xmx1g -Dx=y"), "serve", "--node-id", "n1");
         // After an OutOfMemoryError a JVM can keep running without some of its threads. A node that exits is replaced.
         assertThat(serve.text).contains("java: -XX:+ExitOnOutOfMemoryError\n");
+        // The JVM takes the last value of an option, so the user's come later.
+        assertThat(serve.text).containsSubsequence("java: -XX:MaxRAMPercentage=50\n", "java: -Dx=y\n");
         assertThat(serve.text).contains("java: -Xmx1g\njava: -Dx=y\n").doesNotContain("TieredStopAtLevel");
         assertThat(run(Map.of("AITTA_JAVA_OPTS", "-Xmx3g"), "get").text)
                 .contains("TieredStopAtLevel=1")

@@ -101,6 +101,9 @@ final class ReconcilerLoop {
     private boolean isNews = true;
     private boolean isDeciding;
     private boolean isWriting;
+    /** Whether the write in progress begins moves. A plan that is made meanwhile has not counted those. */
+    private boolean isBeginningMoves;
+
     private long begunNanos;
     private long notBeforeNanos = System.nanoTime();
 
@@ -141,11 +144,13 @@ final class ReconcilerLoop {
         onNews();
     }
 
-    /** Writes commands, or keeps them for the next write. Commands that are valid only for their epoch are not kept. */
+    /** Writes commands, or keeps them for the next write. Commands that are valid only for their epoch are not kept.
+     * Moves are kept only until the next decision, which knows better which nodes are up. */
     private void write(List<TopologyCommand> decided) {
         if (isWriting) {
+            waiting.remove(TopologyCommand.BeginMoves.class);
             decided.stream()
-                    .filter(command -> !(command instanceof TopologyCommand.BeginMoves
+                    .filter(command -> !(command instanceof TopologyCommand.BeginMoves && isBeginningMoves
                             || command instanceof TopologyCommand.BeginSplits
                             || command instanceof TopologyCommand.ReportBalanced))
                     .forEach(this::keep);
@@ -156,6 +161,7 @@ final class ReconcilerLoop {
         waiting.clear();
         if (!all.isEmpty()) {
             isWriting = true;
+            isBeginningMoves = all.stream().anyMatch(TopologyCommand.BeginMoves.class::isInstance);
             writer.accept(List.copyOf(all));
         }
     }

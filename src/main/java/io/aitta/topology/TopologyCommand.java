@@ -67,10 +67,13 @@ public sealed interface TopologyCommand {
     record PrimaryReport(PartitionId partition, Primary primary) {}
 
     /**
-     * Begins planned moves. Moves that no longer fit the topology are left out. Rejected with STALE_EPOCH if
-     * {@code expected} is not the current epoch.
+     * Begins planned moves. Those whose partitions have changed since the plan, or that no longer fit the topology, are
+     * left out. Rejected with STALE_EPOCH if the nodes have changed, or if other moves have begun, which the plan's limits
+     * have not counted. Other changes, such as new tables or primaries, do not matter, so they cannot starve a repair.
+     *
+     * @param basis the topology for which the moves were planned
      */
-    record BeginMoves(Epoch expected, List<PlannedMove> moves, long nowMillis) implements TopologyCommand {}
+    record BeginMoves(Topology basis, List<PlannedMove> moves, long nowMillis) implements TopologyCommand {}
 
     /**
      * Halves these partitions. Those that may not split now are left out. Rejected with STALE_EPOCH if {@code expected}

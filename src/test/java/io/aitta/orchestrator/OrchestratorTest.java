@@ -17,6 +17,7 @@ import io.aitta.orchestrator.OrchestratorReply.Unknown;
 import io.aitta.orchestrator.RegistrarMessage.JoinRejected;
 import io.aitta.orchestrator.RegistrarMessage.Welcome;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.MoveCause;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
@@ -24,7 +25,9 @@ import io.aitta.raft.Term;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.PlannedMove;
 import io.aitta.topology.Primary;
+import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
@@ -36,6 +39,7 @@ import io.aitta.topology.reconciler.ReplicaCommand;
 import io.aitta.topology.reconciler.SplitSettings;
 import io.aitta.topology.rules.AdminRequests;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -754,6 +758,37 @@ class OrchestratorTest {
         });
         meta.arriveLate();
         assertThat(awaitEpoch(2).moves().balancingPaused()).isTrue();
+    }
+
+    @Test
+    void movesThatArePlannedWhileAnUnrelatedChangeIsWrittenBeginAfterIt() {
+        var create = AdminRequests.createTable(
+                "other", OptionalInt.of(1), OptionalInt.of(1), TableOptions.getDefaultInstance());
+        var repair = PlannedMove.add(
+                PartitionId.META, new NodeId("n2"), ReplicaInfo.Role.VOTER, MoveCause.MOVE_CAUSE_REPAIR);
+        var plans = new AtomicInteger();
+        reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> {
+            var writes = new ArrayList<TopologyCommand>();
+            if (topology.epoch().value() == 2 && (plans.get() > 0 || meta.heldOrLate() > 0)) {
+                writes.add(new TopologyCommand.BeginMoves(topology, List.of(repair), wall));
+                plans.incrementAndGet();
+            } else if (topology.epoch().value() == 2) {
+                writes.add(new TopologyCommand.ByAdmin(create, nodes));
+            }
+            return new Reconciler.Actions(writes, List.of(), Set.of(), 0, List.of(), now + 10_000_000);
+        };
+        var orchestrator = start();
+        meta.nextWrites(Fate.APPLIED, Fate.APPLIED, Fate.HELD);
+        come(orchestrator, "n1");
+        welcome();
+        awaitEpoch(1);
+        come(orchestrator, "n2");
+        registrar.awaitAssert(Duration.ofMillis(LONG), () -> assertThat(plans).hasValueGreaterThan(1));
+
+        meta.arriveLate();
+
+        assertThat(awaitEpoch(4).moves().byPartition()).containsOnlyKeys(PartitionId.META);
+        assertThat(current().table("other")).isPresent();
     }
 
     @Test

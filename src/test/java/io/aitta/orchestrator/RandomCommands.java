@@ -59,7 +59,7 @@ final class RandomCommands {
                         ? new TopologyCommand.RegisterNode(newcomer())
                         : new TopologyCommand.ByAdmin(userCommand(), up(), 3, random.nextInt(1_000));
             case 1 -> new TopologyCommand.ReportPrimaries(some(this::report));
-            case 2 -> new TopologyCommand.BeginMoves(expected(), some(this::planned), random.nextInt(1_000));
+            case 2 -> new TopologyCommand.BeginMoves(basis(), some(this::planned), random.nextInt(1_000));
             case 3 -> new TopologyCommand.ReportPromoted(some(this::preference));
             case 4 ->
                 random.nextInt(4) == 0
@@ -248,6 +248,10 @@ final class RandomCommands {
         return inProgress.isEmpty() || random.nextInt(8) == 0
                 ? random.nextInt(20)
                 : inProgress.get(random.nextInt(inProgress.size())).id();
+    }
+
+    private Topology basis() {
+        return random.nextInt(8) == 0 ? Topology.EMPTY : topology;
     }
 
     private Epoch expected() {

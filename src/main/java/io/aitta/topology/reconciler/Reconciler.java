@@ -139,10 +139,10 @@ public final class Reconciler {
         List<PartitionId> recovered = recover(now);
 
         var writes = new ArrayList<TopologyCommand>();
-        // These two commands come first, because they are only valid in the current epoch.
+        // These two commands come first, because the others change the topology for which they were planned.
         List<PlannedMove> begun = new ArrayList<>(backlog.begin(now));
         begun.addAll(audit.missing());
-        writes.addAll(commandFor(begun, moves -> new BeginMoves(topology.epoch(), moves, wallMillis)));
+        writes.addAll(commandFor(begun, moves -> new BeginMoves(topology, moves, wallMillis)));
         List<PlannedSplit> splits = splits(now, usage);
         writes.addAll(
                 commandFor(splits, all -> new BeginSplits(topology.epoch(), all, settings.balanceAutomatically())));

@@ -208,16 +208,41 @@ final class MoveRules {
     // ---- by plan ------------------------------------------------------------------------------------------------
 
     static TopologyBuilder beginPlanned(Topology topology, TopologyCommand.BeginMoves begin) {
-        Validation.requireEpoch(topology, OptionalLong.of(begin.expected().value()));
+        Topology basis = begin.basis();
+        Validation.rejectIf(
+                basis.moves().begun() != topology.moves().begun()
+                        || basis.moves().balancingPaused() != topology.moves().balancingPaused()
+                        || !List.copyOf(basis.nodes()).equals(List.copyOf(topology.nodes())),
+                ErrorReason.STALE_EPOCH,
+                "the moves were planned at epoch " + basis.epoch() + ", and the nodes or the moves have changed since");
         var taken = new HashSet<>(topology.moves().byPartition().keySet());
         taken.addAll(topology.splitting().keySet());
         var next = topology.toBuilder();
         for (PlannedMove move : begin.moves()) {
-            if (fits(topology, move) && taken.add(move.partition())) {
+            if (isUnchanged(move.partition(), basis, topology) && fits(topology, move) && taken.add(move.partition())) {
                 begin(next, move, begin.nowMillis());
             }
         }
         return next;
+    }
+
+    /** Whether a partition has and wants the same replicas in both topologies. Its primary does not matter. */
+    private static boolean isUnchanged(PartitionId id, Topology basis, Topology now) {
+        return placementOf(id, basis).equals(placementOf(id, now));
+    }
+
+    /** All that a plan assumes about one partition; empty if it does not exist. */
+    private static Optional<List<Object>> placementOf(PartitionId id, Topology topology) {
+        return topology.partition(id).map(partition -> {
+            TableInfo table = topology.table(id.table()).orElseThrow();
+            return List.of(
+                    Set.copyOf(partition.replicas()),
+                    partition.slots(),
+                    partition.recovering(),
+                    partition.keepsLearners(),
+                    table.replicasWantedOf(partition),
+                    table.learners());
+        });
     }
 
     private static boolean fits(Topology topology, PlannedMove move) {

@@ -91,9 +91,7 @@ class PublicTopologyTest {
         NodeId to = move.to().orElseThrow();
         var steps = List.<TopologyCommand>of(
                 new TopologyCommand.BeginMoves(
-                        topology.epoch(),
-                        List.of(PlannedMove.replace(MOVED, move.from().orElseThrow(), to, move.cause())),
-                        1),
+                        topology, List.of(PlannedMove.replace(MOVED, move.from().orElseThrow(), to, move.cause())), 1),
                 new TopologyCommand.ReportPromoted(List.of(new Preference(MOVED, to))),
                 new TopologyCommand.ReportPrimaries(List.of(new PrimaryReport(MOVED, new Primary(new Term(9), to)))),
                 new TopologyCommand.EndMoves(List.of(new MoveEnd(1, Move.Outcome.DONE, "")), 5));

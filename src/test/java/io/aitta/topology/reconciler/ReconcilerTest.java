@@ -84,8 +84,11 @@ class ReconcilerTest {
     @Test
     void aPlannedMoveIsBegunForTheEpochItWasPlannedIn() {
         plan(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN));
-        assertThat(decide().writes())
-                .containsExactly(new BeginMoves(new Epoch(10), List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)), 42));
+        assertThat(decide().writes()).singleElement().isInstanceOfSatisfying(BeginMoves.class, begin -> {
+            assertThat(begin.basis().epoch()).isEqualTo(new Epoch(10));
+            assertThat(begin.moves()).containsExactly(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN));
+            assertThat(begin.nowMillis()).isEqualTo(42);
+        });
     }
 
     @Test

@@ -87,9 +87,7 @@ class DescriptionsTest {
     void ofPrimariesAndRecovery() {
         says(
                 new TopologyCommand.BeginMoves(
-                        cluster.topology().epoch(),
-                        List.of(PlannedMove.replace(partition, N1, N2, MOVE_CAUSE_DRAIN)),
-                        1),
+                        cluster.topology(), List.of(PlannedMove.replace(partition, N1, N2, MOVE_CAUSE_DRAIN)), 1),
                 "migration 1 begins: a replica of default/3 moves from node n1 to node n2 (its node is drained)");
         says(
                 new TopologyCommand.ReportPromoted(List.of(new Preference(partition, N2))),

@@ -22,7 +22,6 @@ import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
-import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.Move.Outcome;
 import io.aitta.topology.Moves;
@@ -218,7 +217,7 @@ class MoveRulesTest {
     void aCommandThatDidNotChangeTheWantedNumberDoesNotChangeItWhenCancelledEither() {
         var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), MOVE_CAUSE_REPAIR);
         var more = PlannedMove.add(cluster.id("default", 1), id("n4"), Role.VOTER, MOVE_CAUSE_FILL);
-        cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(lost, more), 1));
+        cluster.accept(new BeginMoves(cluster.topology(), List.of(lost, more), 1));
         cluster.accept(end(1, Outcome.DONE));
         cluster.accept(end(2, Outcome.DONE));
 
@@ -233,7 +232,7 @@ class MoveRulesTest {
     @Test
     void aLearnerThatComesOrGoesDoesNotChangeTheWantedNumberOfVoters() {
         var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), MOVE_CAUSE_REPAIR);
-        cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(lost), 1));
+        cluster.accept(new BeginMoves(cluster.topology(), List.of(lost), 1));
         cluster.accept(end(1, Outcome.DONE));
         cluster.accept(moveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
         cluster.accept(end(2, Outcome.DONE));
@@ -384,12 +383,45 @@ class MoveRulesTest {
                 planned(3, "n2", "n4"),
                 planned(99, "n2", "n4"),
                 PlannedMove.add(cluster.id("default", 2), id("n4"), Role.LEARNER, MOVE_CAUSE_FILL));
-        assertThat(reason(new BeginMoves(new Epoch(1), plan, 1))).isEqualTo(ErrorReason.STALE_EPOCH);
-        cluster.accept(new BeginMoves(cluster.topology().epoch(), plan, 5));
+        assertThat(reason(new BeginMoves(Topology.EMPTY, plan, 1))).isEqualTo(ErrorReason.STALE_EPOCH);
+        cluster.accept(new BeginMoves(cluster.topology(), plan, 5));
         assertThat(cluster.topology().moves().inProgress())
                 .extracting(Move::id, move -> move.partition().partition())
                 .containsExactly(tuple(1L, 3), tuple(2L, 0), tuple(3L, 2));
-        cluster.unchangedBy(new BeginMoves(cluster.topology().epoch(), plan, 6));
+        cluster.unchangedBy(new BeginMoves(cluster.topology(), plan, 6));
+    }
+
+    @Test
+    void newTablesAndPrimariesDoNotVoidAPlan() {
+        var begin = new BeginMoves(cluster.topology(), List.of(planned(0, "n1", "n4")), 1);
+        cluster.accept(AdminRequests.createTable(
+                "other", OptionalInt.of(1), OptionalInt.of(3), TableOptions.getDefaultInstance()));
+        cluster.accept(prefer(0, nodes(0).get(2).value()));
+        cluster.accept(new ReportPrimaries(
+                List.of(new PrimaryReport(cluster.id("default", 0), new Primary(new Term(7), id("n2"))))));
+
+        cluster.accept(begin);
+
+        assertThat(cluster.topology().moves().byPartition()).containsOnlyKeys(cluster.id("default", 0));
+    }
+
+    @Test
+    void aPlannedMoveIsLeftOutIfItsPartitionWantsOtherReplicasNow() {
+        var begin = new BeginMoves(cluster.topology(), List.of(planned(0, "n1", "n4")), 1);
+        cluster.accept(setReplicas("default", 5));
+        cluster.unchangedBy(begin);
+    }
+
+    @Test
+    void aPlanIsVoidOnceOtherMovesHaveBegunOrANodeHasChanged() {
+        var plan = List.of(planned(0, "n1", "n4"));
+        var beforeMove = new BeginMoves(cluster.topology(), plan, 1);
+        cluster.accept(migrate(3, "n1", "n4"));
+        assertThat(reason(beforeMove)).isEqualTo(ErrorReason.STALE_EPOCH);
+
+        var beforeDrain = new BeginMoves(cluster.topology(), plan, 1);
+        cluster.accept(drainNode(id("n2"), Optional.empty()));
+        assertThat(reason(beforeDrain)).isEqualTo(ErrorReason.STALE_EPOCH);
     }
 
     // ---- primaries ----------------------------------------------------------------------------------------------

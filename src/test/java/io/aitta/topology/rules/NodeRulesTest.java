@@ -216,7 +216,7 @@ class NodeRulesTest {
         cluster.accept(setNodeZone(id("n4"), "west"));
         cluster.accept(setLearners("default", "west", 1));
         var learner = PlannedMove.add(cluster.id("default", 0), id("n4"), ReplicaInfo.Role.LEARNER, MOVE_CAUSE_FILL);
-        cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(learner), 1));
+        cluster.accept(new BeginMoves(cluster.topology(), List.of(learner), 1));
         cluster.accept(new EndMoves(List.of(new MoveEnd(1, Move.Outcome.DONE, "")), 2));
         assertThat(cluster.rejected(drain("n4")).message())
                 .contains("wants 1 learner(s) of each partition in zone 'west', and 0 node(s) there")
@@ -286,7 +286,7 @@ class NodeRulesTest {
         cluster.accept(byAdmin(removeNode(id("n1"), true), cluster.upBut("n1")));
         for (PartitionInfo held : cluster.topology().partitionsOn(id("n1"))) {
             var away = PlannedMove.remove(held.id(), id("n1"), MOVE_CAUSE_REPAIR);
-            cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(away), 1));
+            cluster.accept(new BeginMoves(cluster.topology(), List.of(away), 1));
             long move = cluster.topology().moves().begun();
             cluster.accept(new EndMoves(List.of(new MoveEnd(move, Move.Outcome.DONE, "")), 2));
         }

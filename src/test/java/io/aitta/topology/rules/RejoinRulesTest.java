@@ -120,7 +120,7 @@ class RejoinRulesTest {
     /** Begins and ends the moves that are planned while n1 is away. */
     private void repair() {
         var plan = Planner.plan(cluster.topology(), new Planner.Conditions(cluster.upBut("n1"), Set.of()));
-        cluster.accept(new BeginMoves(cluster.topology().epoch(), plan.moves(), 0));
+        cluster.accept(new BeginMoves(cluster.topology(), plan.moves(), 0));
         var ends = cluster.topology().moves().inProgress().stream()
                 .map(move -> new MoveEnd(move.id(), Move.Outcome.DONE, ""))
                 .toList();

@@ -4,8 +4,8 @@ import io.aitta.api.Broadcaster;
 import io.aitta.proto.record.v1.Broadcast;
 import io.aitta.proto.record.v1.RedisQuery;
 import io.aitta.proto.v1.RedisReply;
-import java.util.Optional;
 import java.util.List;
+import java.util.Optional;
 
 /** Passes broadcasts and changes of the topology to the subscribers of this node. */
 record ClusterListener(Services services) implements Broadcaster.Listener {

@@ -1,20 +1,20 @@
 package io.aitta.api.redis;
 
-import java.util.concurrent.TimeUnit;
-import io.aitta.kv.redis.RedisException;
-import io.aitta.kv.redis.Replies;
-import io.aitta.proto.v1.RedisReply;
-import io.aitta.proto.record.v1.RedisQuery;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.RedisQuery;
+import io.aitta.proto.v1.RedisReply;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

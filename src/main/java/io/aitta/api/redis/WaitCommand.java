@@ -1,6 +1,5 @@
 package io.aitta.api.redis;
 
-import java.util.function.LongFunction;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
@@ -17,6 +16,7 @@ import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
 import java.util.stream.IntStream;
 
 /**

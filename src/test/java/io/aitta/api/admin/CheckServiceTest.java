@@ -54,7 +54,9 @@ class CheckServiceTest {
     private static final long ONE_LOOK_MILLIS = 1_000;
 
     private final FakeNodes nodes = new FakeNodes();
-    private TopologyView view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 3)));
+    private TopologyView view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 3)).toBuilder()
+            .setClusterVersion(Release.CURRENT.maxVersion())
+            .preview());
     private final LiveStateCollector live = new LiveStateCollector(nodes.agents, nodes);
     private OptionalInt planned = OptionalInt.of(0);
     /** By how many epochs the plan is behind. */

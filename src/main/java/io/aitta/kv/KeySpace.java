@@ -297,14 +297,13 @@ public final class KeySpace {
         add(change);
     }
 
-    /** The sweeper will not find an expired value that is overwritten, so the expiry is logged here, for its event. */
+    /**
+     * The sweeper will not find an expired value that is overwritten, so the change carries its keyspace event. A separate
+     * change would have the same version, and a watcher that skips repeated versions would miss the new value.
+     */
     private void overwrite(StoredValue old, Change.Builder change) {
-        replaceExpiry(old, change);
-        if (isExpired(old)) {
-            add(dropFields(old, expired(change.getKey(), old)));
-        } else {
-            dropFields(old, change);
-        }
+        change.setReplacesExpired(Expiry.hasPassed(old.getExpiresAtMillis(), nowMillis()));
+        dropFields(old, replaceExpiry(old, change));
     }
 
     /** Completes and logs a change of {@link Elements}. */

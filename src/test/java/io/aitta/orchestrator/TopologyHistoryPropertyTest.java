@@ -111,7 +111,9 @@ class TopologyHistoryPropertyTest {
     private static Topology bootstrapped() {
         var nodes = new ArrayList<NodeInfo>();
         for (int number = 0; number < 5; number++) {
-            nodes.add(NodeInfo.unregistered(new NodeId("n" + number), "i-n" + number + "0", "h", 1, 2, 3, "a", 1));
+            // The cluster begins at version 1, so that there is an upgrade to finalize.
+            nodes.add(NodeInfo.unregistered(new NodeId("n" + number), "i-n" + number + "0", "h", 1, 2, 3, "a", 1)
+                    .withRelease(new Release("first", 1, 1)));
         }
         List<NodeId> ids = nodes.stream().map(NodeInfo::id).toList();
         var first = AdminRequests.createTable(

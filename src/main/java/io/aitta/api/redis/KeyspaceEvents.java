@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.common.base.CharMatcher;
+import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.redis.ReservedChannels;
@@ -58,7 +59,11 @@ record KeyspaceEvents(String flags) {
                 .build();
     }
 
-    private static List<String> eventsOf(Change change) {
+    private static Iterable<String> eventsOf(Change change) {
+        return Iterables.concat(change.getReplacesExpired() ? List.of("expired") : List.of(), ownEventsOf(change));
+    }
+
+    private static List<String> ownEventsOf(Change change) {
         String event = change.getEvent();
         if (event.equals(KeySpace.SILENT)) {
             return List.of();

@@ -33,8 +33,9 @@ extraEnv: []
 # More volumes for the nodes, for example with a quota file.
 extraVolumes: []
 extraVolumeMounts: []
-# Options for the Java VM of a node. The heap is half of resources.limits.memory, unless -Xmx is given here.
-javaOptions: "-Dsun.net.inetaddr.ttl=5"
+# Options for the Java VM of a node. The heap is half of resources.limits.memory, unless -Xmx is given here. The
+# percentage is the launcher's default, and is repeated here for the image of 0.1.0, whose launcher lacks it.
+javaOptions: "-XX:MaxRAMPercentage=50 -Dsun.net.inetaddr.ttl=5"
 
 # Set no CPU limit, because a node that is throttled for a second looks dead.
 resources:

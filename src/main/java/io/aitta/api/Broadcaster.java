@@ -41,7 +41,8 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * repeated: the next one reveals the gap to a node that has missed it. A node that was away gets one as soon as it is back.
  */
 public final class Broadcaster {
-    private static final long MAX_QUEUED_BYTES = HeapShare.PUB_SUB.bytes() / 2;
+    static final long MAX_QUEUED_BYTES = HeapShare.PUB_SUB.bytes() * 3 / 8;
+
     private static final int MESSAGE_OVERHEAD_BYTES = 256;
     private static final int BATCH_BYTES = 256 << 10;
     /** What does not fit is dropped, which is a gap. Only a node for which no sender waits can fall so far behind. */

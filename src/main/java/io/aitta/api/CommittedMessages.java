@@ -1,6 +1,5 @@
 package io.aitta.api;
 
-import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.EffectsCodec;
 import io.aitta.partition.replica.PublicationHandler;
@@ -31,8 +30,8 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
     /** Longer than a failover. After an outage that lasts longer, a message would reach other subscribers than its own. */
     private static final long KEEP_MILLIS = 60_000;
 
-    /** Only a node that hears no broadcasts keeps this much. */
-    private static final long MAX_KEPT_BYTES = HeapShare.PUB_SUB.bytes() / 4;
+    /** As much as a primary may have queued, so that a secondary can send all of it after a failover. */
+    private static final long MAX_KEPT_BYTES = Broadcaster.MAX_QUEUED_BYTES;
 
     private static final int MESSAGE_OVERHEAD_BYTES = 128;
     private static final long WAIT_SECONDS = 5;

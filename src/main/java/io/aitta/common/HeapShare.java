@@ -30,7 +30,7 @@ public enum HeapShare {
     LARGE_READS(5),
     /** Large writes in progress, each byte of which has several copies. When it is full, further ones are rejected. */
     LARGE_WRITES(4),
-    /** Published messages: half for those that wait to be sent, and a quarter each for unconfirmed ones and channel names. */
+    /** Published messages: 3/8 each for those that wait to be sent and for unconfirmed ones, and 1/4 for channel names. */
     PUB_SUB(4),
     /** Messages from other nodes that are being received: a third each for requests, bulk data and the cluster port. */
     PEERS(6);

@@ -1,6 +1,7 @@
 package org.apache.pekko.remote.artery.tcp;
 
 import io.aitta.common.HeapShare;
+import io.aitta.common.SizeLimits;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
@@ -33,7 +34,9 @@ public final class TcpFraming extends GraphStage<FlowShape<ByteString, EnvelopeB
     /** Frames up to this size are exempt from the shared limit, so that heartbeats always pass. */
     private static final int SMALL_FRAME_BYTES = 16 << 10;
 
-    private static final long MAX_BUFFERED_BYTES = HeapShare.PEERS.bytes() / 3;
+    /** Exceeding it closes a connection, so even a small heap must hold a large frame from each of several nodes. */
+    private static final long MAX_BUFFERED_BYTES = Math.max(HeapShare.PEERS.bytes() / 3, 8L * SizeLimits.FRAME);
+
     /** The buffers of incomplete frames of all connections. Static, because all nodes of a JVM share one heap. */
     private static final AtomicLong BUFFERED_BYTES = new AtomicLong();
 

@@ -90,8 +90,8 @@ final class Waiters {
         /** Whether a waiter was served since the queue last ran out of elements. */
         boolean hasBacklog;
 
-        /** Whether the waiters are served without asking their lanes, because their elements are about to be deleted. */
-        boolean isUrgent;
+        /** How many waiters are served without asking their lanes, because their elements are about to be discarded. */
+        int urgentWaiters;
 
         Queue(ByteString key) {
             this.key = key;
@@ -260,14 +260,16 @@ final class Waiters {
 
     /** Removes the {@link #next} waiter. */
     void served() {
-        nextQueue().hasBacklog = true;
+        var queue = nextQueue();
+        queue.hasBacklog = true;
+        queue.urgentWaiters = Math.max(0, queue.urgentWaiters - 1);
         remove(next());
     }
 
     void foundNothing() {
         var queue = nextQueue();
         queue.hasBacklog = false;
-        queue.isUrgent = false;
+        queue.urgentWaiters = 0;
         ready.remove(queue);
     }
 
@@ -283,7 +285,7 @@ final class Waiters {
     boolean hold(Predicate<Lane> isStale) {
         var queue = nextQueue();
         var lane = queue.waiters.first().lane();
-        if (queue.isUrgent || !isStale.test(lane)) {
+        if (queue.urgentWaiters > 0 || !isStale.test(lane)) {
             return false;
         }
         lane.isAsked = true;
@@ -338,7 +340,8 @@ final class Waiters {
             var change = changes.get(i);
             for (var queue : queuesOf(change)) {
                 if (discards(change, queue.key) && held.remove(queue)) {
-                    queue.isUrgent = true;
+                    // A trim is repeated after each waiter, so that no more elements are at risk than it would discard.
+                    queue.urgentWaiters = change.getKind() == Change.Kind.FIELDS_CHANGED ? 1 : queue.waiters.size();
                     ready.add(queue);
                     hasPreempted = true;
                 }
@@ -350,7 +353,8 @@ final class Waiters {
     private static boolean discards(Change change, ByteString key) {
         return switch (change.getKind()) {
             case DELETE -> !POP_EVENTS.contains(change.getEvent());
-            case FIELDS_CHANGED -> change.getEvent().equals("ltrim");
+            case FIELDS_CHANGED ->
+                change.getEvent().equals("ltrim") && change.getFieldsCount() + change.getDeletedRangesCount() > 0;
             case SET -> true;
             case RANGE_DELETED -> new KeySpan(change.getKey(), change.getTo()).contains(key);
             default -> false;

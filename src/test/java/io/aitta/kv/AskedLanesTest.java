@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.Release;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Wait;
@@ -117,6 +118,22 @@ class AskedLanesTest {
         assertThat(delivered).isEmpty();
     }
 
+    /** Since cluster version 2, even a trim that removes nothing is a change. */
+    @Test
+    void aCappedQueuePopsForASilentNodeOnlyWhatTheTrimWouldDiscard() {
+        for (int i = 0; i < 4; i++) {
+            blockForLong("n2", "brpop q 0");
+        }
+
+        List.of("lpush q a b c", "ltrim q 0 2").forEach(this::write);
+        assertThat(store.list("q")).containsExactly("c", "b", "a");
+
+        List.of("lpush q d", "ltrim q 0 2").forEach(this::write);
+        assertThat(store.list("q")).containsExactly("d", "c", "b");
+        poll("n2");
+        assertThat(delivered).isEqualTo(Map.of("n2", List.of("q", "a")));
+    }
+
     @ParameterizedTest
     @CsvSource({
         "rpush q a b c, blpop other q 0",
@@ -193,7 +210,9 @@ class AskedLanesTest {
     }
 
     private static byte[] encode(String command) {
-        return Commands.write((Object[]) command.split(" "));
+        var request = Commands.request(Commands.command((Object[]) command.split(" "))).toBuilder();
+        request.getTableBuilder().setClusterVersion(Release.CURRENT.maxVersion());
+        return Commands.write(request.build());
     }
 
     private List<Outcome> evaluate(List<byte[]> operations) {

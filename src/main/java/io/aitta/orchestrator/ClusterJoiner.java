@@ -23,7 +23,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.AddressFromURIString;
@@ -461,8 +460,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         lastAsked = now();
         lastVote = election.vote();
         var members = members();
-        Stream.concat(election.contacts().stream(), search.calls().addressToJoin().stream())
-                .distinct()
+        election.contactsWith(search.calls().addressToJoin()).stream()
                 .filter(address -> !members.containsKey(address))
                 .forEach(address -> tell(address, true));
         if (now() - lastProbed >= PROBE_AGAIN_NANOS) {

@@ -153,7 +153,7 @@ public final class IncomingCalls {
             return Optional.of("it has no data, but " + call.get().describe()
                     + " knows it, so it does not bootstrap a new cluster. "
                     + (call.get().invitation().isPresent()
-                            ? "It joins that cluster as soon as possible"
+                            ? "It joins that cluster as soon as possible, unless its --seeds name only other nodes"
                             : "To rejoin, restart it with that node's cluster address in --seeds"));
         }
         boolean isListening = identity != Identity.NONE && nanos.getAsLong() - listeningSinceNanos < LISTEN.toNanos();

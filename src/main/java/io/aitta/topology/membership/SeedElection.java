@@ -164,6 +164,16 @@ public final class SeedElection {
         return all;
     }
 
+    /**
+     * The {@link #contacts}, and the node of an existing cluster that calls this one. The caller is left out if there are seeds
+     * other than this node: it may then be meant for another cluster, and merely have a reused address.
+     */
+    public Set<String> contactsWith(Optional<String> caller) {
+        var all = contacts();
+        caller.filter(any -> seeds.isEmpty()).ifPresent(all::add);
+        return all;
+    }
+
     /** The seeds and remembered nodes that have not been heard from recently. Their ports should be probed. */
     public Set<String> silent(long now) {
         forgetSilent(now);

@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
@@ -210,6 +211,15 @@ class SeedElectionTest {
     }
 
     /** For simplicity, the node's id is its address. */
+    @Test
+    void aCallerIsAskedOnlyByANodeWithoutOtherSeeds() {
+        var caller = Optional.of("old");
+
+        assertThat(node("a", "", "").contactsWith(caller)).containsExactly("old");
+        assertThat(node("a", "", "", "a").contactsWith(caller)).containsExactly("old");
+        assertThat(node("a", "", "", "a", "b").contactsWith(caller)).containsExactly("b");
+    }
+
     private static SeedElection node(String name, String cluster, String nodes, String... seeds) {
         return node(name, 1, cluster, nodes, seeds);
     }

@@ -105,7 +105,7 @@ final class ScanCommands {
     }
 
     /** Visits all keys of a span, from one snapshot of each partition. The visitor gets a page at a time. */
-    private static CompletableFuture<Void> visitAll(
+    static CompletableFuture<Void> visitAll(
             Request request, ReadLevel level, KeySpan span, Consumer<List<Row>> visitor) {
         var walk = TableScan.ofKeysInSnapshots(reader(request, level), span);
         return repeatWhile(() -> !walk.hasEnded(), () -> read(request, walk, MAX_ROWS)
@@ -185,7 +185,7 @@ final class ScanCommands {
         }
     }
 
-    private static void requireTime(long deadlineNanos, String advice) {
+    static void requireTime(long deadlineNanos, String advice) {
         if (System.nanoTime() - deadlineNanos > 0) {
             throw RedisException.limit("the table has too many keys to finish within the request deadline: " + advice);
         }
@@ -220,25 +220,6 @@ final class ScanCommands {
         } catch (RuntimeException failure) {
             end.completeExceptionally(failure);
         }
-    }
-
-    /** DBSIZE. A partition counts only its first keys by itself, so a larger table is scanned. */
-    static Plan size(Request request) {
-        long deadlineNanos = request.services.deadline();
-        return new Plan.Async(() -> count(request, ReadLevel.STRONG, deadlineNanos)
-                .thenCompose(total -> total.exact()
-                        ? CompletableFuture.completedFuture(total.keys())
-                        : countExactly(request, deadlineNanos))
-                .thenApply(Reply::integer));
-    }
-
-    private static CompletableFuture<Long> countExactly(Request request, long deadlineNanos) {
-        var keys = new AtomicLong();
-        return visitAll(request, ReadLevel.STRONG, KeySpan.ALL, rows -> {
-                    requireTime(deadlineNanos, "DBSIZE counts them all; INFO keyspace has an estimate");
-                    keys.addAndGet(rows.size());
-                })
-                .thenApply(done -> keys.get());
     }
 
     /** Counts the keys of the client's table. For large partitions the count is an estimate. */

@@ -118,11 +118,15 @@ final class TransactionCommands {
             throw new RedisException("ERR EXEC without MULTI");
         }
         var watched = client.watched();
-        boolean hasFailed = client.hasTransactionFailed() || client.hasWatchFailed();
+        boolean hasWatchFailed = client.hasWatchFailed();
+        boolean hasFailed = client.hasTransactionFailed() || hasWatchFailed;
         var commands = client.endTransaction();
         if (hasFailed) {
             request.services.monitors().show(request);
-            throw new RedisException("EXECABORT Transaction discarded because of previous errors.");
+            throw new RedisException(
+                    hasWatchFailed
+                            ? "EXECABORT Transaction discarded because an earlier WATCH on this connection has failed; send WATCH and the transaction again"
+                            : "EXECABORT Transaction discarded because of previous errors.");
         }
         if (watched.keySet().stream().anyMatch(key -> wasDropped(key.table(), request))) {
             request.services.monitors().show(request);

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Patterns that are correct on Redis, and got wrong results without an error in 0.1.0: docs/REDIS-DIFFERENCES.md. */
@@ -19,6 +20,16 @@ class SilentDifferencesTest extends RedisNodeFixture {
         }
         eval("for i = 1, 1999 do redis.call('del', KEYS[1] .. i) end", "{0}");
         assertThat(client.call("DBSIZE")).isEqualTo(14_001L);
+
+        // Concurrent callers share scans, but each counts its own write.
+        var callers = Stream.generate(this::connect).limit(10).toList();
+        for (int i = 0; i < callers.size(); i++) {
+            expect(send(client, "SET more" + i + " v"), "OK");
+            send(callers.get(i), "DBSIZE");
+        }
+        for (int i = 0; i < callers.size(); i++) {
+            assertThat((Long) callers.get(i).reply()).isBetween(14_002L + i, 14_011L);
+        }
     }
 
     /** The key moves between the first and the last page of the scan. */

@@ -145,9 +145,9 @@ final class ArraySearch {
             throw call.wrongArity();
         }
         return switch (operation) {
-            case "SUM" -> arithmetic(call, BigDecimal::add);
-            case "MIN" -> arithmetic(call, BigDecimal::min);
-            case "MAX" -> arithmetic(call, BigDecimal::max);
+            case "SUM" -> arithmetic(call, Operand::plus);
+            case "MIN" -> arithmetic(call, Operand::min);
+            case "MAX" -> arithmetic(call, Operand::max);
             case "AND" -> bitwise(call, (one, other) -> one & other);
             case "OR" -> bitwise(call, (one, other) -> one | other);
             case "XOR" -> bitwise(call, (one, other) -> one ^ other);
@@ -160,8 +160,31 @@ final class ArraySearch {
         };
     }
 
-    private static Action arithmetic(Invocation call, BinaryOperator<BigDecimal> operator) {
-        return reduce(call, ArraySearch::number, operator, result -> result.map(ArraySearch::format)
+    /** A decimal number that can be a negative zero, as Redis's floating-point numbers can. Of equal ones, the first wins. */
+    private record Operand(BigDecimal value, boolean isNegativeZero) {
+        static Optional<Operand> parse(ByteString text) {
+            return number(text).map(value -> new Operand(value, value.signum() == 0 && text.byteAt(0) == '-'));
+        }
+
+        Operand plus(Operand next) {
+            return new Operand(value.add(next.value), isNegativeZero && next.isNegativeZero);
+        }
+
+        Operand min(Operand next) {
+            return next.value.compareTo(value) < 0 ? next : this;
+        }
+
+        Operand max(Operand next) {
+            return next.value.compareTo(value) > 0 ? next : this;
+        }
+
+        String text() {
+            return isNegativeZero ? "-0" : format(value);
+        }
+    }
+
+    private static Action arithmetic(Invocation call, BinaryOperator<Operand> operator) {
+        return reduce(call, Operand::parse, operator, result -> result.map(Operand::text)
                 .map(Replies::bulk)
                 .orElse(Replies.NIL));
     }

@@ -86,6 +86,9 @@ final class ShellClient {
             if (world.planted == ShellBug.FAILS_CONDITION_WITHOUT_LEASE && world.random.nextInt(4) > 0) {
                 // Only the first call after a pause can reveal this bug: any other call blocks the client.
                 readByCondition();
+            } else if (world.planted == ShellBug.RESPONDS_BEFORE_COMMIT && world.random.nextBoolean()) {
+                // This bug shows only if a failed condition reads the write of an entry that is then lost.
+                readByCondition();
             } else if (world.random.nextInt(100) == 0) {
                 writeWithSession();
             } else if (world.random.nextBoolean()) {
@@ -317,7 +320,8 @@ final class ShellClient {
     // ---- calls ------------------------------------------------------------------------------------------------------
 
     private String key() {
-        return "{k" + world.random.nextInt(world.planted.hasSplits() ? 12 : 5) + "}";
+        int keys = world.planted == ShellBug.RESPONDS_BEFORE_COMMIT ? 1 : world.planted.hasSplits() ? 12 : 5;
+        return "{k" + world.random.nextInt(keys) + "}";
     }
 
     private String keyIn(PartitionId partition) {

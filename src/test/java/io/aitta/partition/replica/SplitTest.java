@@ -87,7 +87,8 @@ class SplitTest {
                 .filter(one -> viewOf(n1).ownerOf(one).equals(ROOT))
                 .findFirst()
                 .orElseThrow();
-        n1.write(ROOT, "{" + key + "}-large", new byte[4_000]);
+        // The log averages the sizes of entries up to 256 KiB, so only a larger one surely displaces those before it.
+        n1.write(ROOT, "{" + key + "}-large", new byte[300_000]);
         n1.store.flush();
         root.decide(new Input.StoreFlushed(index.next(), new Term(applied.getAppliedTerm())));
 

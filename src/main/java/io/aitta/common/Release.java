@@ -9,7 +9,7 @@ import java.util.Optional;
  */
 public record Release(String name, int minVersion, int maxVersion) {
     /** This build. Its name is the version in pom.xml. */
-    public static final Release CURRENT = new Release("0.1.0", 1, Feature.newestVersion());
+    public static final Release CURRENT = new Release("0.2.0", 1, Feature.newestVersion());
 
     public boolean supports(int clusterVersion) {
         return minVersion <= clusterVersion && clusterVersion <= maxVersion;

@@ -74,7 +74,7 @@ final class RedisClients {
     static Commands jedisCluster(List<NodeProcess> nodes, String table) {
         return of(redis.clients.jedis.RedisClusterClient.builder()
                 .nodes(nodes.stream()
-                        .map(node -> new HostAndPort(node.address, node.ports().sentinel()))
+                        .map(node -> new HostAndPort(node.address, node.ports().redis()))
                         .collect(Collectors.toSet()))
                 .clientConfig(jedisConfig(table))
                 .topologyRefreshPeriod(TOPOLOGY_REFRESH)
@@ -88,7 +88,7 @@ final class RedisClients {
         return of(redis.clients.jedis.RedisSentinelClient.builder()
                 .masterName(table)
                 .sentinels(nodes.stream()
-                        .map(node -> new HostAndPort(node.address, node.ports().redis()))
+                        .map(node -> new HostAndPort(node.address, node.ports().sentinel()))
                         .collect(Collectors.toSet()))
                 .clientConfig(jedisConfig(table))
                 .build());

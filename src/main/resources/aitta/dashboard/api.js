@@ -98,12 +98,15 @@ function kindOf(status, json) {
 
 /**
  * Polls one resource, one request at a time. It waits while the page is hidden or paused, and after a response
- * for at least four times as long as that took.
+ * for at least four times as long as that took, unless the feed is `steady`.
  */
 export class Feed {
-  /** @param request gives the path and its parameters, or null: not now */
-  constructor(name, everyMillis, request, told) {
-    Object.assign(this, { name, everyMillis, request, told, data: null, error: null, at: 0, tookMillis: 0 });
+  /**
+   * @param request gives the path and its parameters, or null: not now
+   * @param steady whether the feed keeps its interval after a slow response
+   */
+  constructor(name, everyMillis, request, told, { steady = false } = {}) {
+    Object.assign(this, { name, everyMillis, request, told, steady, data: null, error: null, at: 0, tookMillis: 0 });
     this.timer = null;
     this.running = false;
     this.again = false;
@@ -143,7 +146,8 @@ export class Feed {
       this.again = false;
       this.timer = setTimeout(() => this.refresh(), 0);
     } else if (!Feed.resting()) {
-      const rest = LASTING.has(this.error?.kind) ? LASTING_MILLIS : Math.max(this.everyMillis, this.tookMillis * (SHARE - 1));
+      const backoff = this.steady ? 0 : this.tookMillis * (SHARE - 1);
+      const rest = LASTING.has(this.error?.kind) ? LASTING_MILLIS : Math.max(this.everyMillis, backoff);
       this.timer = setTimeout(() => (Feed.resting() ? undefined : this.refresh()), rest);
     }
   }

@@ -33,7 +33,8 @@ const map = new ClusterMap(byId('cluster-map'), byId('inspector'), byId('map-tab
 });
 
 const feeds = {
-  nodes: new Feed('nodes', 1000, () => ['nodes'], toldNodes),
+  // The age of this feed's last response decides whether the page says "no connection", so the feed must not back off.
+  nodes: new Feed('nodes', 1000, () => ['nodes'], toldNodes, { steady: true }),
   topology: new Feed('topology', 10_000, () => ['topology'], told),
   partitions: new Feed('partitions', 2000, livePartitions, told),
   info: new Feed('info', 1000, () => ['info', { history: Date.now() - sampledAt > GAP_MILLIS || undefined }], toldInfo),

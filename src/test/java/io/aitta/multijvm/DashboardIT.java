@@ -492,6 +492,31 @@ class DashboardIT {
 
     // ---- lost nodes ----------------------------------------------------------------------------------------------
 
+    /** A node that has just started responds slowly. The page once waited so long afterwards that it reported the node lost. */
+    @Test
+    void oneSlowResponseDoesNotDelayTheNextPoll() {
+        open();
+        page.evaluate(
+                """
+                (() => {
+                  const send = window.fetch;
+                  let respondedAt = null;
+                  window.fetch = async (address, options) => {
+                    if (!String(address).endsWith('/nodes')) return send(address, options);
+                    if (respondedAt !== null) {
+                      window.pauseMillis ??= performance.now() - respondedAt;
+                      return send(address, options);
+                    }
+                    const response = await send(address, options);
+                    await new Promise((resume) => setTimeout(resume, 3000));
+                    respondedAt = performance.now();
+                    return response;
+                  };
+                })()""");
+        page.await("window.pauseMillis !== undefined", Duration.ofSeconds(30));
+        assertThat(page.evaluate("window.pauseMillis").asDouble()).isLessThan(6000);
+    }
+
     @Test
     void aLostNodeShowsWithinSecondsEvenIfItServedThePage() {
         open();

@@ -6,6 +6,7 @@ import io.aitta.config.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -36,6 +37,9 @@ final class EmptyProject implements AutoCloseable {
             """;
     /** In the versions of our own build, which are in the local repository. Maven 3.8's defaults predate JUnit 5. */
     private static final List<String> PLUGINS = List.of("resources", "compiler", "surefire", "dependency");
+
+    /** Only a guard against a hang. A build whose tests start several nodes takes two minutes on a slow, busy machine. */
+    private static final Duration RUN_LIMIT = Duration.ofMinutes(4);
 
     private final Path dir;
     final Path repository;
@@ -97,7 +101,7 @@ final class EmptyProject implements AutoCloseable {
         // Short runs: C2 would take more time than it saves.
         var environment = Map.of("MAVEN_OPTS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC");
         try (var program = Program.of(dir, command, environment)) {
-            var result = program.feed("").result();
+            var result = program.feed("").result(RUN_LIMIT);
             assertThat(result.status()).as(result.out() + result.err()).isZero();
             return result.out();
         }

@@ -24,11 +24,11 @@
 
     <!-- A small common pool would start a thread for every asynchronous stage of a CompletableFuture. -->
     <aitta.test.jvm>-Xms1g -Xmx1g -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -Djava.util.concurrent.ForkJoinPool.common.parallelism=4</aitta.test.jvm>
-    <!-- The JUnit tags of the fast tier; the profile 'slow' has the rest. -->
+    <!-- The JUnit tags of the fast tier; the profiles 'slow' and 'packaging' have the rest. -->
     <aitta.slow>false</aitta.slow>
-    <aitta.tests>!slow</aitta.tests>
+    <aitta.tests>!(slow | packaging)</aitta.tests>
     <aitta.its>fast</aitta.its>
-    <!-- Only the profiles 'dist' and 'slow' build the distribution. -->
+    <!-- Only the profiles 'dist' and 'packaging' build the distribution. -->
     <aitta.dist.phase>none</aitta.dist.phase>
 
     <scala.binary.version>2.13</scala.binary.version>
@@ -557,13 +557,12 @@
       </build>
     </profile>
     <profile>
-      <!-- mvn verify -Pslow: faults, all seeds, planted bugs, PostgreSQL, the browser, packaging, other languages. -->
+      <!-- mvn verify -Pslow: faults, all seeds, planted bugs, PostgreSQL. -->
       <id>slow</id>
       <properties>
         <aitta.slow>true</aitta.slow>
         <aitta.tests>slow | seeded</aitta.tests>
-        <aitta.its>!fast</aitta.its>
-        <aitta.dist.phase>package</aitta.dist.phase>
+        <aitta.its>!(fast | packaging)</aitta.its>
       </properties>
       <build>
         <plugins>
@@ -594,6 +593,16 @@
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <profile>
+      <!-- mvn verify -Ppackaging: the distribution, the launcher, the Maven artifacts, Kubernetes, the browser, other languages. -->
+      <id>packaging</id>
+      <properties>
+        <aitta.slow>true</aitta.slow>
+        <aitta.tests>packaging</aitta.tests>
+        <aitta.its>packaging</aitta.its>
+        <aitta.dist.phase>package</aitta.dist.phase>
+      </properties>
     </profile>
     <profile>
       <!-- mvn verify -Pslow -Dit.test=NAME runs this class and no unit tests. -->

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Renders the chart with Helm, gives the result to a real API server, and compares it with the settings of a node. No
  * pod runs here; deploy/kubernetes-trial does that.
  */
-@Tag("slow")
+@Tag("packaging")
 @Timeout(300)
 class ChartTest {
     private static final Path CHART = DeployFiles.DEPLOY.resolve("helm/aitta");

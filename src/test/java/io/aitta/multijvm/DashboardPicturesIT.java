@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
@@ -22,8 +23,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Takes the README's pictures of the dashboard. It writes into the source tree, so it runs only on request:
- * {@code mvn verify -Pslow -Dit.test=DashboardPicturesIT -Daitta.dashboard.pictures=true}.
+ * {@code mvn verify -Ppackaging -Dit.test=DashboardPicturesIT -Daitta.dashboard.pictures=true}.
  */
+@Tag("packaging")
 @Timeout(400)
 @EnabledIfSystemProperty(
         named = "aitta.dashboard.pictures",

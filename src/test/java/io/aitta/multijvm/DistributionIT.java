@@ -16,11 +16,13 @@ import java.util.jar.JarFile;
 import java.util.regex.Pattern;
 import java.util.zip.ZipEntry;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Unpacks the distribution archive, checks its licenses, and runs it. */
+@Tag("packaging")
 @Timeout(240)
 class DistributionIT {
     private static final String NATIVE = ".*\\.(so|dll|dylib|jnilib)";

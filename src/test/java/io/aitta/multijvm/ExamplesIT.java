@@ -31,6 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * run as copies in {@code target/examples}, so the source tree does not change. If their language is not installed, or
  * their libraries cannot be downloaded, they are skipped and the reason is printed.
  */
+@Tag("packaging")
 @Timeout(480)
 class ExamplesIT {
     private static final Path HOME = Path.of("target", "examples").toAbsolutePath();
@@ -61,7 +62,6 @@ class ExamplesIT {
     }
 
     @Test
-    @Tag("alone")
     void bullMqLosesNoJobWhilePrimariesAreKilled() throws IOException {
         var example = installedByNpm(Path.of("examples", "bullmq"));
         var command =

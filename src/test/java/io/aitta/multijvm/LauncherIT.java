@@ -17,11 +17,13 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the launcher with real JVMs: the life cycle of a CDS archive, and that no JDK adds anything to the output. */
+@Tag("packaging")
 @Timeout(240)
 class LauncherIT {
     private static final String ARCHIVE = "aitta-commands.jsa";

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,6 +54,7 @@ class QuickstartIT {
     }
 
     @Test
+    @Tag("packaging")
     void theStatusIsThatOfTheLastCommandAndAKeptDirectoryIsThereTheNextTime() {
         var data = dir.resolve("data").toString();
         try (var first = quickstart(QuickstartPorts.free(1), "--nodes", "1", "--data-dir", data)) {
@@ -71,6 +73,7 @@ class QuickstartIT {
     }
 
     @Test
+    @Tag("packaging")
     void whenItIsTerminatedItsNodesExitWithIt() {
         try (var quickstart = quickstart(QuickstartPorts.free(1), "--nodes", "1")) {
             Installation.awaitReady(quickstart);

@@ -10,11 +10,13 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The documented examples of the test kit pass in an empty project that has only JUnit and the README's dependency. */
+@Tag("packaging")
 @Timeout(300)
 class TestKitArtifactIT {
     private static final Path README = Path.of("README.md");

@@ -137,16 +137,16 @@ public final class SplitPolicy {
                     .map(hot -> "gets " + hot.percent() + " % of its writes in slot " + hot.slot()
                             + ", which no split can divide; 'aitta slow-log' shows the hot key");
         }
-        boolean isLarge = usage.bytes() > settings.maxBytes();
-        String state =
-                isLarge ? "has " + (usage.bytes() >> 20) + " MiB" : "is " + Math.round(100 * usage.busy()) + " % busy";
-        if (!table.isSharded() && !table.isMeta() && (isLarge || usage.busy() >= settings.maxBusy())) {
-            return Optional.of(state + ": the table outgrows its single partition. To let it split: aitta table alter "
-                    + table.name() + " --sharded");
+        if (!table.isSharded()) {
+            // Size alone is no reason to give up atomic requests on any keys: one partition may fill a whole disk.
+            return table.isMeta() || usage.busy() < settings.maxBusy()
+                    ? Optional.empty()
+                    : Optional.of("is " + Math.round(100 * usage.busy()) + " % busy: the table outgrows its single"
+                            + " partition. To let it split: aitta table alter " + table.name() + " --sharded");
         }
         return usage.largestBucketBytes() > settings.maxBytes()
-                ? Optional.of(state + ", of which no split can divide " + (usage.largestBucketBytes() >> 20)
-                        + " MiB; look for a huge hash tag or collection")
+                ? Optional.of("has " + (usage.bytes() >> 20) + " MiB, of which no split can divide "
+                        + (usage.largestBucketBytes() >> 20) + " MiB; look for a huge hash tag or collection")
                 : Optional.empty();
     }
 }

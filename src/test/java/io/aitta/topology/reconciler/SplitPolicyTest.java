@@ -92,12 +92,17 @@ class SplitPolicyTest {
     }
 
     @Test
-    void aTableThatOutgrowsItsSinglePartitionIsReported() {
+    void aSinglePartitionTableIsReportedForItsLoadButNotForItsSize() {
         var table = cluster.topology.table("default").orElseThrow();
-        var usage = new PartitionUsage(table.partition(0), SlotRange.ALL, 2 * GIB, MIB, 0, Optional.empty());
-        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, usage).orElseThrow())
-                .contains("2048 MiB", "alter default --sharded");
-        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), usage))
+        var large = new PartitionUsage(table.partition(0), SlotRange.ALL, 1024 * GIB, 4 * GIB, 0, Optional.empty());
+        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, large)).isEmpty();
+        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), large)
+                        .orElseThrow())
+                .contains("no split can divide 4096 MiB");
+        var busy = new PartitionUsage(table.partition(0), SlotRange.ALL, 2 * GIB, MIB, 0.95, Optional.empty());
+        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, busy).orElseThrow())
+                .contains("95 % busy", "alter default --sharded");
+        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), busy))
                 .isEmpty();
     }
 

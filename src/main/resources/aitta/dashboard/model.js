@@ -50,7 +50,9 @@ export function flagOf(replica, partition, nodes) {
     return ['bad', 'its disk was restored to an earlier state: it has no vote until it has installed a snapshot'];
   }
   if (state?.receiving_snapshot) {
-    return ['busy', 'is receiving a snapshot'];
+    const total = Number(state.snapshot_bytes ?? 0);
+    const progress = total > 0 ? `: ${Math.floor((100 * Number(state.received_bytes ?? 0)) / total)} %` : '';
+    return ['busy', `is receiving a snapshot${progress}`];
   }
   if (partition.state === 'PARTITION_STATE_STUCK') {
     return ['busy', "the primary role is being transferred"];

@@ -13,6 +13,8 @@ public enum Feature {
     BASE(1),
     /** Redis's WATCH notices a key that was created and removed again, and writes that leave a key as it was. */
     STRICT_WATCH(2),
+    /** The receiver of a snapshot has several requests in flight. */
+    SNAPSHOT_WINDOW(2),
     /** Redis's TIME outside of scripts is an operation of a partition. */
     TIME_OF_PARTITION(2),
 

@@ -23,7 +23,7 @@ public enum HeapShare {
     /** Blocked commands at primaries. When it is full, further ones are rejected. */
     WAITERS(2),
     /** Writes that wait for a replica's log. When it is full, further ones are rejected. */
-    WRITE_QUEUES(7),
+    WRITE_QUEUES(6),
     /** The effects of uncommitted entries. When it is full, a primary appends an entry only after its last has committed. */
     UNCOMMITTED(1),
     /** Large reads in progress. When it is full, further ones are rejected. */
@@ -32,6 +32,8 @@ public enum HeapShare {
     LARGE_WRITES(4),
     /** Published messages: 3/8 each for those that wait to be sent and for unconfirmed ones, and 1/4 for channel names. */
     PUB_SUB(4),
+    /** The chunks of snapshots in flight, divided among the node's transfers. Each transfer may have at least one. */
+    SNAPSHOTS(1),
     /** Messages from other nodes that are being received: a third each for requests, bulk data and the cluster port. */
     PEERS(6);
 

@@ -18,6 +18,8 @@ public final class ReplicaMetrics {
     private final Counter elections;
     private final Timer primaryTransfers;
     private final Counter snapshotsInstalled;
+    private final Counter snapshotsResumed;
+    private final Counter snapshotBytes;
     private final Counter failures;
     private final Counter expiredKeys;
     private volatile long maxLag;
@@ -45,6 +47,13 @@ public final class ReplicaMetrics {
                 .register(registry);
         snapshotsInstalled = Counter.builder("aitta.snapshots.installed")
                 .description("Snapshots that replicas of this node have installed")
+                .register(registry);
+        snapshotsResumed = Counter.builder("aitta.snapshots.resumed")
+                .description("Interruptions after which a snapshot transfer to this node has resumed")
+                .register(registry);
+        snapshotBytes = Counter.builder("aitta.snapshots.received")
+                .baseUnit("bytes")
+                .description("Bytes of snapshots that replicas of this node have received")
                 .register(registry);
         expiredKeys = Counter.builder("aitta.expired.keys")
                 .description("Expired keys that this node's primaries have removed")
@@ -114,6 +123,16 @@ public final class ReplicaMetrics {
     /** Counts a snapshot that a replica of this node has installed. */
     public void snapshotInstalled() {
         snapshotsInstalled.increment();
+    }
+
+    /** Counts an interruption after which a snapshot transfer to this node has resumed. */
+    public void snapshotResumed() {
+        snapshotsResumed.increment();
+    }
+
+    /** Counts a chunk of a snapshot that a replica of this node has received. */
+    public void snapshotBytesReceived(int chunkBytes) {
+        snapshotBytes.increment(chunkBytes);
     }
 
     /** Counts a failure of a binlog, after which it is opened again. */

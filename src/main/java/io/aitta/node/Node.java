@@ -60,6 +60,7 @@ import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.BulkReads;
 import io.aitta.partition.replica.Checkpointer;
+import io.aitta.partition.replica.ClientDelays;
 import io.aitta.partition.replica.CriticalActors;
 import io.aitta.partition.replica.ExpirySweeper;
 import io.aitta.partition.replica.LocalReplica;
@@ -383,6 +384,8 @@ final class Node implements AutoCloseable {
     private ReplicaContext startTransport(
             Sections sections, NodeStorage storage, PeerConnections peers, RoutingParts routing) {
         var snapshots = spawn(SnapshotServer.create(replicas, sections.snapshotLimits()), "snapshot-server");
+        var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER));
+        sections.snapshotLimits().yieldTo(new ClientDelays(replicas, storage.journal()::busyNanos, replicaThreads));
         return new ReplicaContext(
                 self,
                 sections.replica().replication(),

@@ -38,6 +38,7 @@ import io.aitta.proto.v1.NodeVitals;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.Replica;
+import io.aitta.proto.v1.ReplicaState;
 import io.aitta.proto.v1.Role;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
@@ -553,10 +554,20 @@ final class CheckRules {
                     "has lost log entries that it acknowledged: its disk was restored to an earlier state. It cannot vote"
                             + " until it has a snapshot: do not stop other nodes until then");
         } else if (state.getReceivingSnapshot()) {
-            about(CHECK_KIND_REPLICA, partition, replica, "is receiving a snapshot");
+            about(CHECK_KIND_REPLICA, partition, replica, "is receiving a snapshot" + snapshotProgress(state));
         } else if (state.getLag() > MAX_LAG) {
             about(CHECK_KIND_LAG, partition, replica, "lacks " + state.getLag() + " log entries");
         }
+    }
+
+    private static String snapshotProgress(ReplicaState state) {
+        return state.getSnapshotBytes() < MIB
+                ? ""
+                : String.format(
+                        Locale.ROOT,
+                        ": %,d MiB of about %,d MiB",
+                        state.getReceivedBytes() / MIB,
+                        state.getSnapshotBytes() / MIB);
     }
 
     private void expiry(NodeId node, NodeReport report) {

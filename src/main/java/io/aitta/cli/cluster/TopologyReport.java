@@ -205,7 +205,7 @@ final class TopologyReport {
                 .orElse(0);
     }
 
-    /** Lists replicas with their lag, such as {@code n2, n3 -12, n4 snapshot}. Learners are in brackets. */
+    /** Lists replicas with their lag, such as {@code n2, n3 -12, n4 snapshot 40 %}. Learners are in brackets. */
     private static String others(Partition partition) {
         return partition.getReplicasList().stream()
                 .filter(replica -> replica.getRole() != Role.ROLE_PRIMARY)
@@ -224,7 +224,7 @@ final class TopologyReport {
                 : name + " -" + replica.getState().getLag();
     }
 
-    /** Returns the state of a replica in one word. */
+    /** Returns the state of a replica in one word, with the progress of a snapshot. */
     static String state(ReplicaState state) {
         if (!state.getKnown()) {
             return "silent";
@@ -232,7 +232,13 @@ final class TopologyReport {
         if (state.getFailed()) {
             return "failed";
         }
-        return state.getRestored() ? "restored" : state.getReceivingSnapshot() ? "snapshot" : "ok";
+        return state.getRestored() ? "restored" : state.getReceivingSnapshot() ? snapshot(state) : "ok";
+    }
+
+    private static String snapshot(ReplicaState state) {
+        return state.getSnapshotBytes() == 0
+                ? "snapshot"
+                : "snapshot " + 100 * state.getReceivedBytes() / state.getSnapshotBytes() + " %";
     }
 
     /** Returns the table of one partition's replicas. */

@@ -386,6 +386,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setLogIndex(status.lastIndex().value())
                 .setAppliedIndex(replica.appliedIndex())
                 .setReceivingSnapshot(report.getSnapshotBytes() > 0)
+                .setReceivedBytes(report.getReceivedBytes())
+                .setSnapshotBytes(report.getSnapshotBytes())
                 .setRestored(status.role() == Status.Role.DISK_RESTORED);
         return report.setRole(role(status))
                 .setLastTerm(status.lastTerm().value())

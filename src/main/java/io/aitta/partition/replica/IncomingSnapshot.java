@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
+import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
@@ -18,6 +19,7 @@ final class IncomingSnapshot {
     private final ActorContext<ReplicaLog.Command> context;
     private final SnapshotTransport snapshots;
     private final SnapshotLimits limits;
+    private final ReplicaMetrics metrics;
     private final LocalReplica local;
     private SnapshotFetcher.Snapshot snapshot;
     private ActorRef<SnapshotFetcher.Command> fetch;
@@ -27,6 +29,7 @@ final class IncomingSnapshot {
         this.context = context;
         this.snapshots = replicaContext.snapshots();
         this.limits = replicaContext.snapshotLimits();
+        this.metrics = replicaContext.metrics();
         this.local = local;
     }
 
@@ -42,7 +45,7 @@ final class IncomingSnapshot {
         if (!limits.isPaused(local.nowNanos()) && limits.beginFetch()) {
             fetchingFrom = Optional.of(from);
             fetch = context.spawnAnonymous(
-                    SnapshotFetcher.create(from, local, snapshots, limits, context.getSelf()),
+                    SnapshotFetcher.create(from, local, snapshots, limits, metrics, context.getSelf()),
                     DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
             // RaftNode is notified when the fetch stops, even if it fails.
             context.watchWith(fetch, new ReplicaLog.Fetched(fetch, Optional.empty()));
@@ -84,7 +87,7 @@ final class IncomingSnapshot {
     }
 
     /**
-     * Replaces the replica's data with the snapshot.
+     * Replaces the replica's data with the snapshot. That is durable after the next flush of the store.
      *
      * @return the snapshot's index
      */

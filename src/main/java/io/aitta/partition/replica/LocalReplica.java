@@ -256,6 +256,10 @@ public final class LocalReplica {
         node.publications.applied(id, entry, isPrimary());
     }
 
+    WritePacer pacer() {
+        return node.pacer();
+    }
+
     int clusterVersion() {
         return node.clusterVersion;
     }

@@ -54,6 +54,9 @@ public final class LocalReplicas {
     /** The keys that the primaries have removed lately, for Redis's WATCH. */
     final RemovalHistory removals;
 
+    /** Makes installed snapshots durable. */
+    final SharedFlush sharedFlush = new SharedFlush();
+
     private final WritePacer pacer = new WritePacer();
     private final Corruption corruption = new Corruption();
 

@@ -105,13 +105,26 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** A part of the history of the snapshot that is being fetched. The fetcher is told when it is durable. */
     record KeepHistory(ActorRef<SnapshotFetcher.Command> by, BinlogEvent.HistoryFetched part) implements Command {}
 
-    /** A log passes through these in order. Until it is RUNNING, it stashes all commands but the one that it waits for. */
+    /**
+     * The store was flushed after a snapshot was installed.
+     *
+     * @param step the rest of the step of {@link RaftNode} that has installed it
+     * @param failure null if the snapshot is durable
+     */
+    private record SnapshotFlushed(Ready step, Throwable failure) implements Command {}
+
+    /** Unless a log is RUNNING, it stashes all commands but the one that it waits for. */
     private enum Phase {
         /** The binlog is being replayed, and the entries that the store lacks are read. Ends with {@link Begin}. */
         RECOVERING,
         /** {@link RaftNode} has started, but does not know its group yet. Ends with {@link EnterGroup}. */
         STARTING,
-        RUNNING
+        RUNNING,
+        /**
+         * The store has a snapshot that is not durable yet, so the binlog must not record it. Ends with
+         * {@link SnapshotFlushed}.
+         */
+        INSTALLING
     }
 
     /** The history that stays on a nearly full disk, so that watchers that keep up are not affected. */
@@ -242,6 +255,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                         ? enterGroup(enter.input(), state)
                         : Effect().stash();
             case RUNNING -> run(command, state);
+            case INSTALLING ->
+                command instanceof SnapshotFlushed flushed
+                        ? onSnapshotFlushed(flushed, state)
+                        : Effect().stash();
         };
     }
 
@@ -519,7 +536,25 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 .flatMap(staged -> staged.applyState().getSplitsList().stream())
                 .map(split -> new Input.Committed(new LogIndex(split.getIndex()), new Term(split.getTerm())))
                 .forEach(split -> finish(raft.decide(split, local.nowNanos()), state));
-        return handleReady(raft.decide(input.get(), local.nowNanos()), state, false, () -> openChanges(state));
+        var ready = raft.decide(input.get(), local.nowNanos());
+        if (ready.before().stream().noneMatch(io.aitta.raft.Effect.InstallSnapshot.class::isInstance)) {
+            return handleReady(ready, state, false, () -> {});
+        }
+        ready.before().forEach(effect -> effects.perform(effect, state));
+        ready.before().clear();
+        phase = Phase.INSTALLING;
+        context.pipeToSelf(
+                replicaContext.replicas().sharedFlush.request(replicaContext.store(), context.getSystem()),
+                (done, failure) -> new SnapshotFlushed(ready, failure));
+        return Effect().none();
+    }
+
+    private Effect<BinlogEvent, BinlogState> onSnapshotFlushed(SnapshotFlushed flushed, BinlogState state) {
+        if (flushed.failure() != null) {
+            throw new IllegalStateException("the snapshot of " + id + " cannot be made durable", flushed.failure());
+        }
+        phase = Phase.RUNNING;
+        return handleReady(flushed.step(), state, true, () -> openChanges(state));
     }
 
     /** @param after runs when the events are durable and all effects are done */

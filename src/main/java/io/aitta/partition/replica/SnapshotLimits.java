@@ -4,14 +4,18 @@ import io.aitta.config.Settings;
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
 
 /**
- * Limits the number and the bandwidth of snapshots that a node sends and fetches, so that they do not slow down
- * clients. Sending, fetching and comparing replicas each have the full bandwidth. Configured in the section
+ * Limits the number, the bandwidth and the memory of the snapshots that a node sends and fetches, so that they do not
+ * slow down clients. Sending, fetching and comparing replicas each have the full bandwidth. Configured in the section
  * {@code aitta.replica}. Thread-safe.
  */
 public final class SnapshotLimits {
+    /** As a bandwidth: what clients leave. See {@link SpareBandwidth}. */
+    static final long AUTO = -1;
+
     /** The minimum bandwidth. With less, the receiver would time out while it waits for a chunk. */
     static final int MIN_BYTES_PER_SECOND = 1 << 20;
 
@@ -20,41 +24,116 @@ public final class SnapshotLimits {
     /** Lets a full disk recover from an aborted snapshot, which its primary offers again at once. */
     static final Duration PAUSE_WITHOUT_SPACE = Duration.ofSeconds(30);
 
+    private static final int CHUNK_BYTES = 256 << 10;
+
+    /** It exceeds the longest delay that the source's bandwidth limit can cause. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(5);
+
+    /** With whole chunks, this fills 10 Gbit/s at round trips of 100 ms. */
+    private static final int MAX_WINDOW = 512;
+
+    /** An interrupted transfer waits one second longer for so many bytes that it would have to repeat. */
+    private static final long BYTES_PER_SECOND_OF_WAITING = 10 << 20;
+
+    private static final Duration MAX_RESUME_TIMEOUT = Duration.ofMinutes(10);
+
     private final int maxSnapshots;
-    final Pace sending;
-    final Pace fetching;
-    private final Pace comparing;
+    private final long bytesPerSecond;
+    private final int chunkBytes;
+    private final Duration timeout;
+    final Pace sending = new Pace();
+    final Pace fetching = new Pace();
+    private final Pace comparing = new Pace();
     private final Semaphore fetches;
+    /** The number of snapshots that are being sent. */
+    final AtomicInteger outgoing = new AtomicInteger();
+
     private volatile LongPredicate space = bytes -> true;
+    /** Null until the node's clients can be observed. */
+    private volatile SpareBandwidth spare;
     /** Null if there has always been enough free space. */
     private volatile Long pausedUntilNanos;
 
     /**
      * @param maxSnapshots maximum number, at least 1
-     * @param bytesPerSecond maximum bandwidth; 0: no limit
+     * @param bytesPerSecond maximum bandwidth, or {@link #AUTO}; 0: no limit
      */
     public SnapshotLimits(int maxSnapshots, long bytesPerSecond) {
+        this(maxSnapshots, bytesPerSecond, CHUNK_BYTES, TIMEOUT);
+    }
+
+    /** For tests with little data and little time. */
+    SnapshotLimits(int maxSnapshots, long bytesPerSecond, int chunkBytes, Duration timeout) {
         this.maxSnapshots = maxSnapshots;
+        this.bytesPerSecond = bytesPerSecond;
+        this.chunkBytes = chunkBytes;
+        this.timeout = timeout;
         this.fetches = new Semaphore(maxSnapshots);
-        this.sending = new Pace(bytesPerSecond);
-        this.fetching = new Pace(bytesPerSecond);
-        this.comparing = new Pace(bytesPerSecond);
     }
 
     /** @throws io.aitta.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
     public static SnapshotLimits read(Settings settings) {
         var section = settings.section("aitta.replica");
-        int bytesPerSecond = section.bytes("snapshot-bandwidth", 0, Integer.MAX_VALUE);
+        long bytesPerSecond = section.string("snapshot-bandwidth").equals("auto")
+                ? AUTO
+                : section.bytes("snapshot-bandwidth", 0, Integer.MAX_VALUE);
         section.require(
-                bytesPerSecond == 0 || bytesPerSecond >= MIN_BYTES_PER_SECOND,
+                bytesPerSecond <= 0 || bytesPerSecond >= MIN_BYTES_PER_SECOND,
                 "snapshot-bandwidth",
-                "0 (no limit), or at least 1 MiB a second");
+                "auto, 0 (no limit), or at least 1 MiB a second");
         return new SnapshotLimits(section.integer("max-concurrent-snapshots", 1, MAX_SNAPSHOTS), bytesPerSecond);
     }
 
-    /** @param hasSpace whether snapshots may use this many bytes of the disk; must not block */
+    /** @param hasSpace whether snapshots may use this many bytes of the disk; called on the threads for bulk work */
     public void limitBy(LongPredicate hasSpace) {
         space = hasSpace;
+    }
+
+    /** Sets what the bandwidth {@link #AUTO} observes. Until then, it is no limit. */
+    public void yieldTo(SpareBandwidth.Clients clients) {
+        spare = new SpareBandwidth(clients);
+    }
+
+    /** 0 if there is no limit. */
+    private long bytesPerSecond(long nowNanos) {
+        if (bytesPerSecond != AUTO) {
+            return bytesPerSecond;
+        }
+        return spare == null ? 0 : spare.bytesPerSecond(nowNanos);
+    }
+
+    /** The approximate size of the rows in one message. A larger row is sent alone. */
+    int chunkBytes() {
+        return chunkBytes;
+    }
+
+    /** How many chunks one transfer may have in flight, if all transfers of this node share {@code heapBytes}. */
+    int maxWindow(long heapBytes) {
+        int transfers = Math.max(1, outgoing.get() + incoming());
+        return (int) Math.max(1, Math.min(MAX_WINDOW, heapBytes / chunkBytes / transfers));
+    }
+
+    private int incoming() {
+        return maxSnapshots - fetches.availablePermits();
+    }
+
+    /** How long a receiver waits for the next response before it repeats its request. */
+    Duration timeout() {
+        return timeout;
+    }
+
+    /** How long a receiver waits after an interruption. A lost connection is opened again in about this time. */
+    Duration retryDelay() {
+        return timeout.dividedBy(20);
+    }
+
+    /**
+     * How long both nodes keep an interrupted transfer that has carried this many bytes: from half a minute to ten
+     * minutes, which it reaches at 6 GB. A small transfer soon makes way for others, because it is cheap to repeat.
+     */
+    Duration resumeTimeout(long transferredBytes) {
+        var earned = timeout.multipliedBy(6).plusSeconds(transferredBytes / BYTES_PER_SECOND_OF_WAITING);
+        return earned.compareTo(MAX_RESUME_TIMEOUT) < 0 ? earned : MAX_RESUME_TIMEOUT;
     }
 
     /**
@@ -67,14 +146,19 @@ public final class SnapshotLimits {
     boolean mayContinue(long fetched, long total, long nowNanos) {
         boolean hasSpace = hasSpaceFor(Math.min(fetched, 2 * Math.abs(total - fetched)));
         if (!hasSpace) {
-            pausedUntilNanos = nowNanos + PAUSE_WITHOUT_SPACE.toNanos();
+            pause(nowNanos);
         }
         return hasSpace;
     }
 
+    /** Lets no fetch begin for a while, because the disk is full or fails. */
+    void pause(long nowNanos) {
+        pausedUntilNanos = nowNanos + PAUSE_WITHOUT_SPACE.toNanos();
+    }
+
     /** Whether each fetch in progress may use this many bytes of the disk. */
     boolean hasSpaceFor(long bytes) {
-        return space.test(bytes * (maxSnapshots - fetches.availablePermits()));
+        return space.test(bytes * incoming());
     }
 
     /** Whether no fetch should begin, because one recently ran out of space. */
@@ -102,28 +186,26 @@ public final class SnapshotLimits {
     }
 
     /** Computes the delays that keep a transfer within its bandwidth. */
-    public static final class Pace {
-        private final long bytesPerSecond;
+    public final class Pace {
+        /** A transfer may be this far ahead. Timers fire up to 20 ms late, which would otherwise be lost for each chunk. */
+        static final long BURST_NANOS = 20_000_000;
+
         private long freeAt = Long.MIN_VALUE;
 
-        private Pace(long bytesPerSecond) {
-            this.bytesPerSecond = bytesPerSecond;
-        }
+        private Pace() {}
 
-        /** @return how long to wait after these bytes were received or read, before taking more, in nanoseconds */
-        public long nanosAfter(int bytes, long nowNanos) {
-            nanosBefore(bytes, nowNanos);
-            return nanosBefore(0, nowNanos);
-        }
-
-        /** @return how long to wait before these bytes are sent, in nanoseconds */
-        synchronized long nanosBefore(int bytes, long nowNanos) {
-            if (bytesPerSecond == 0) {
+        /**
+         * @param bytes what was sent, requested or read; negative to return a part of an earlier charge
+         * @return how long to wait before taking more, in nanoseconds
+         */
+        public synchronized long nanosAfter(int bytes, long nowNanos) {
+            long rate = bytesPerSecond(nowNanos);
+            if (rate == 0) {
                 return 0;
             }
             long turn = freeAt == Long.MIN_VALUE || freeAt - nowNanos < 0 ? nowNanos : freeAt;
-            freeAt = turn + TimeUnit.SECONDS.toNanos(1) * bytes / bytesPerSecond;
-            return turn - nowNanos;
+            freeAt = turn + TimeUnit.SECONDS.toNanos(1) * bytes / rate;
+            return Math.max(0, freeAt - nowNanos - BURST_NANOS);
         }
     }
 }

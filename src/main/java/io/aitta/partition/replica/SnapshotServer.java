@@ -1,5 +1,8 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.Feature;
+import io.aitta.common.HeapShare;
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.BinlogEvent;
@@ -8,6 +11,8 @@ import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,69 +27,108 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Sends snapshots of this node's replicas to other nodes. The receiver requests one chunk at a time, which provides
- * back-pressure, and {@link SnapshotLimits} limits the bandwidth. A snapshot is closed when no more chunks are
- * requested for a while. The rows of the store are followed by the retained entries up to the snapshot, so that watches
- * and incremental backups can continue on the receiver. Runs on the dispatcher for bulk work, because it reads the
- * store.
+ * Sends snapshots of this node's replicas to other nodes: the rows of the store in key order, followed by the retained
+ * entries up to the snapshot, so that watches and incremental backups can continue on the receiver.
+ *
+ * <p>The receiver requests each chunk, which provides back-pressure. A request either names a row or an entry, or follows
+ * the previous request, so that many can be in flight. After a lost connection, the receiver names the last row that it
+ * has, and the transfer resumes there. For that, a snapshot stays open for {@link SnapshotLimits#resumeTimeout} after
+ * its last chunk. A request for a closed snapshot is rejected: only a request for the first row opens one.
+ *
+ * <p>Runs on the dispatcher for bulk work, because it reads the store.
  */
 public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Command> {
 
-    private static final int CHUNK_BYTES = 256 << 10;
-    private static final Duration IDLE_LIMIT = Duration.ofSeconds(30);
-
     public sealed interface Command {}
 
+    /** Where a chunk begins. */
+    sealed interface Position {
+        /** @param row null to start the transfer */
+        record AfterRow(PartitionId partition, byte[] row) implements Position {}
+
+        /** With the oldest retained entry after this index. */
+        record AfterEntry(long index) implements Position {}
+
+        /** Where the response to another request ends. There is no response if nothing follows there. */
+        record AfterRequest(long correlation) implements Position {}
+    }
+
     /**
+     * Requests one chunk. Unless it follows the previous request, it cancels all that have no response yet.
+     *
      * @param transfer id of the snapshot transfer, which the receiver has chosen
-     * @param afterRow last row of the last {@link Chunk}; null to start the transfer
+     * @param correlation increases with each request of the transfer
      */
-    record Pull(PartitionId partition, long transfer, byte[] afterRow, Consumer<Reply> replyTo) implements Command {}
+    record Pull(NodeId receiver, long transfer, long correlation, Position position, Consumer<Reply> replyTo)
+            implements Command {}
 
-    /** Asks for the oldest retained entries after an index, up to the snapshot. */
-    record PullHistory(long transfer, long after, Consumer<Reply> replyTo) implements Command {}
+    private record HistoryRead(Pull pull, List<Entry> entries, Throwable failure) implements Command {}
 
-    private record HistoryRead(PullHistory pull, List<Entry> entries, Throwable failure) implements Command {}
-
-    /**
-     * The receiver no longer needs the snapshot. In case this is lost, a timer sends it too after {@link #IDLE_LIMIT}.
-     */
+    /** The receiver no longer needs the snapshot. A timer sends this too, if the receiver is silent for too long. */
     record Release(long transfer) implements Command {}
 
-    /** A chunk may be sent now. */
-    private record Send(long transfer, Reply chunk) implements Command {}
+    /** The bandwidth limit allows the next chunk. */
+    private record Continue(long transfer) implements Command {}
 
     sealed interface Reply {}
 
-    /** @param totalBytes approximate size of the snapshot */
-    record Chunk(ApplyStateRecord applyState, ReplicaStore.Chunk rows, long totalBytes) implements Reply {}
+    /**
+     * @param applyState the same in all chunks of a transfer
+     * @param totalBytes approximate size of the snapshot
+     * @param maxWindow the number of requests that the receiver may have in flight. Below 2, it must not use
+     *     {@link Position.AfterRequest}
+     */
+    record Chunk(ApplyStateRecord applyState, ReplicaStore.Chunk rows, long totalBytes, int maxWindow)
+            implements Reply {}
 
     /**
      * @param event an encoded {@link BinlogEvent.HistoryFetched}, which has a checksum; empty if no more entries follow
      */
     record HistoryChunk(byte[] event) implements Reply {}
 
+    /**
+     * A response without data. A row or an entry that is larger than a chunk uses up the following requests too, so that
+     * the window limits the bytes in flight.
+     */
+    enum Skipped implements Reply {
+        INSTANCE
+    }
+
     /** No snapshot can be sent now. The receiver should try again later, perhaps with another node. */
     record RetryLater(String reason) implements Reply {}
 
-    private static final class Open {
-        final ReplicaStore.View snapshot;
+    private static final class Transfer {
+        final long id;
+        final NodeId receiver;
         final LocalReplica replica;
         final long totalBytes;
-        /** The reply address for the next chunk. */
-        Consumer<Reply> receiver;
+        final ReplicaStore.View snapshot;
+        /** The requests without a response, the oldest first. */
+        final Deque<Pull> waiting = new ArrayDeque<>();
 
-        Open(LocalReplica replica) {
+        long lastCorrelation;
+        /** Where the next chunk begins; null after the last row, and after the last entry. */
+        Position next;
+        /** The request for which the binlog is being read; null if there is none. */
+        Pull reading;
+        /** By how much the responses have exceeded the size of a chunk. See {@link Skipped}. */
+        long excessBytes;
+
+        long sentBytes;
+
+        Transfer(Pull first, LocalReplica replica) {
+            this.id = first.transfer();
+            this.receiver = first.receiver();
             this.replica = replica;
             this.totalBytes = replica.store().snapshotBytes();
-            this.snapshot = replica.store().view();
+            this.snapshot = replica.store().transferView();
         }
     }
 
     private final LocalReplicas replicas;
     private final SnapshotLimits limits;
     private final TimerScheduler<Command> timers;
-    private final Map<Long, Open> open = new HashMap<>();
+    private final Map<Long, Transfer> open = new HashMap<>();
 
     public static Behavior<Command> create(LocalReplicas replicas, SnapshotLimits limits) {
         return Behaviors.setup(
@@ -106,87 +150,127 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Pull.class, this::onPull)
-                .onMessage(PullHistory.class, this::onPullHistory)
                 .onMessage(HistoryRead.class, this::onHistoryRead)
-                .onMessage(Send.class, this::onSend)
-                .onMessage(Release.class, this::onRelease)
+                .onMessage(Continue.class, next -> serve(open.get(next.transfer())))
+                .onMessage(Release.class, release -> close(release.transfer()))
                 .onSignal(PostStop.class, stop -> onPostStop())
                 .build();
     }
 
     private Behavior<Command> onPull(Pull pull) {
-        try {
-            var rejection = open.containsKey(pull.transfer()) ? Optional.<String>empty() : begin(pull);
-            if (rejection.isPresent()) {
-                pull.replyTo().accept(new RetryLater(rejection.get()));
-            } else {
-                send(pull, open.get(pull.transfer()));
-            }
-        } catch (StoreException e) {
-            getContext().getLog().warn("Sending a snapshot of {} failed", pull.partition(), e);
-            close(pull.transfer());
-            pull.replyTo().accept(new RetryLater("the store failed: " + e.getMessage()));
+        var rejection = open.containsKey(pull.transfer()) ? Optional.<String>empty() : begin(pull);
+        if (rejection.isPresent()) {
+            pull.replyTo().accept(new RetryLater(rejection.get()));
+            return this;
         }
-        return this;
+        var transfer = open.get(pull.transfer());
+        if (pull.position() instanceof Position.AfterRequest previous) {
+            if (previous.correlation() != transfer.lastCorrelation) {
+                // The previous request was lost. The receiver learns of that, and names its position again.
+                return this;
+            }
+        } else if (pull.correlation() < transfer.lastCorrelation) {
+            return this;
+        } else {
+            transfer.waiting.clear();
+            transfer.reading = null;
+            transfer.excessBytes = 0;
+            transfer.next = pull.position();
+        }
+        transfer.lastCorrelation = pull.correlation();
+        transfer.waiting.add(pull);
+        keepOpen(transfer);
+        return serve(transfer);
     }
 
     /** @return why the transfer cannot be started; empty if it was */
     private Optional<String> begin(Pull pull) {
-        var replica = replicas.get(pull.partition());
-        if (pull.afterRow() != null) {
+        if (!(pull.position() instanceof Position.AfterRow start) || start.row() != null) {
             return Optional.of("the snapshot was closed");
         }
+        var replica = replicas.get(start.partition());
         if (replica == null) {
-            return Optional.of("there is no replica of " + pull.partition() + " here");
+            return Optional.of("there is no replica of " + start.partition() + " here");
         }
+        // A replica fetches one snapshot at a time, so its earlier transfer will not resume, as after a restart.
+        open.values().stream()
+                .filter(earlier -> earlier.receiver.equals(pull.receiver())
+                        && earlier.replica.id().equals(start.partition()))
+                .findAny()
+                .ifPresent(earlier -> close(earlier.id));
         if (open.size() >= limits.maxSnapshots()) {
             return Optional.of(limits.maxSnapshots()
                     + " snapshots are being sent already (aitta.replica.max-concurrent-snapshots)");
         }
-        open.put(pull.transfer(), new Open(replica));
+        try {
+            open.put(pull.transfer(), new Transfer(pull, replica));
+        } catch (StoreException e) {
+            return Optional.of(reportFailure(replica, e));
+        }
+        limits.outgoing.incrementAndGet();
         return Optional.empty();
     }
 
-    private void send(Pull pull, Open transfer) {
-        if (accept(pull.transfer(), pull.replyTo())) {
-            var rows = transfer.snapshot.next(pull.afterRow(), CHUNK_BYTES);
-            var chunk = new Chunk(transfer.snapshot.applyState(), rows, transfer.totalBytes);
-            sendInTurn(pull.transfer(), chunk, rows.rows().length);
-        }
+    private String reportFailure(LocalReplica replica, StoreException failure) {
+        getContext().getLog().warn("Sending a snapshot of {} failed", replica.id(), failure);
+        return "the store failed: " + failure.getMessage();
     }
 
-    /** @return false if the chunk was requested again before it was sent */
-    private boolean accept(long transfer, Consumer<Reply> receiver) {
-        timers.startSingleTimer(new Release(transfer), IDLE_LIMIT);
-        open.get(transfer).receiver = receiver;
-        return !timers.isTimerActive(transfer);
+    private void keepOpen(Transfer transfer) {
+        timers.startSingleTimer(new Release(transfer.id), limits.resumeTimeout(transfer.sentBytes));
     }
 
-    private void sendInTurn(long transfer, Reply chunk, int bytes) {
-        long wait = limits.sending.nanosBefore(bytes, replicas.clock().nanos());
-        if (wait > 0) {
-            timers.startSingleTimer(transfer, new Send(transfer, chunk), Duration.ofNanos(wait));
-        } else {
-            open.get(transfer).receiver.accept(chunk);
-        }
-    }
-
-    private Behavior<Command> onPullHistory(PullHistory pull) {
-        var transfer = open.get(pull.transfer());
-        if (transfer == null) {
-            pull.replyTo().accept(new RetryLater("the snapshot was closed"));
-        } else if (accept(pull.transfer(), pull.replyTo())) {
-            getContext()
-                    .pipeToSelf(
-                            transfer.replica.changes().entriesAfter(pull.after(), transfer.snapshot.applyState()),
-                            (entries, failure) -> new HistoryRead(pull, entries, failure));
+    /** Responds to waiting requests, as far as the bandwidth limit allows. */
+    private Behavior<Command> serve(Transfer transfer) {
+        while (!transfer.waiting.isEmpty()
+                && transfer.reading == null
+                && !timers.isTimerActive(new Continue(transfer.id))) {
+            var pull = transfer.waiting.remove();
+            if (transfer.next == null) {
+                transfer.waiting.clear();
+            } else if (transfer.excessBytes >= limits.chunkBytes()) {
+                transfer.excessBytes -= limits.chunkBytes();
+                pull.replyTo().accept(Skipped.INSTANCE);
+            } else if (transfer.next instanceof Position.AfterEntry after) {
+                readHistory(transfer, pull, after.index());
+            } else {
+                sendRows(transfer, pull, ((Position.AfterRow) transfer.next).row());
+            }
         }
         return this;
     }
 
+    private void sendRows(Transfer transfer, Pull pull, byte[] afterRow) {
+        ReplicaStore.Chunk rows;
+        try {
+            rows = transfer.snapshot.next(afterRow, limits.chunkBytes());
+        } catch (StoreException e) {
+            close(transfer.id);
+            pull.replyTo().accept(new RetryLater(reportFailure(transfer.replica, e)));
+            return;
+        }
+        transfer.next = rows.isLast() ? null : new Position.AfterRow(transfer.replica.id(), rows.lastRow());
+        var chunk = new Chunk(transfer.snapshot.applyState(), rows, transfer.totalBytes, maxWindow());
+        send(transfer, pull, chunk, rows.rows().length);
+    }
+
+    private int maxWindow() {
+        return Feature.SNAPSHOT_WINDOW.isEnabledAt(replicas.clusterVersion)
+                ? limits.maxWindow(replicas.heap().limitBytes(HeapShare.SNAPSHOTS))
+                : 0;
+    }
+
+    private void readHistory(Transfer transfer, Pull pull, long after) {
+        transfer.reading = pull;
+        getContext()
+                .pipeToSelf(
+                        transfer.replica.changes().entriesAfter(after, transfer.snapshot.applyState()),
+                        (entries, failure) -> new HistoryRead(pull, entries, failure));
+    }
+
     private Behavior<Command> onHistoryRead(HistoryRead read) {
         var transfer = open.get(read.pull().transfer());
-        if (transfer == null || !transfer.receiver.equals(read.pull().replyTo())) {
+        if (transfer == null || transfer.reading != read.pull()) {
             // The receiver no longer waits for this response.
             return this;
         }
@@ -196,34 +280,44 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
                     .getLog()
                     .warn("A snapshot of {} is sent without its history", transfer.replica.id(), read.failure());
         }
-        byte[] event = read.failure() != null || read.entries().isEmpty()
-                ? new byte[0]
-                : BinlogCodec.encode(new BinlogEvent.HistoryFetched(read.entries()));
-        sendInTurn(read.pull().transfer(), new HistoryChunk(event), event.length);
-        return this;
+        List<Entry> entries = read.failure() == null ? read.entries() : List.of();
+        transfer.reading = null;
+        transfer.next = entries.isEmpty()
+                ? null
+                : new Position.AfterEntry(
+                        entries.get(entries.size() - 1).index().value());
+        byte[] event = entries.isEmpty() ? new byte[0] : BinlogCodec.encode(new BinlogEvent.HistoryFetched(entries));
+        send(transfer, read.pull(), new HistoryChunk(event), event.length);
+        return serve(transfer);
     }
 
-    private Behavior<Command> onSend(Send send) {
-        open.get(send.transfer()).receiver.accept(send.chunk());
-        return this;
-    }
-
-    private void close(long transfer) {
-        timers.cancel(transfer);
-        timers.cancel(new Release(transfer));
-        var found = open.remove(transfer);
-        if (found != null) {
-            found.snapshot.close();
+    private void send(Transfer transfer, Pull pull, Reply chunk, int bytes) {
+        transfer.sentBytes += bytes;
+        // Once a whole window has been skipped, the receiver has taken the large chunk.
+        long windowBytes = (long) maxWindow() * limits.chunkBytes();
+        transfer.excessBytes = Math.max(0, Math.min(windowBytes, transfer.excessBytes + bytes - limits.chunkBytes()));
+        keepOpen(transfer);
+        long waitNanos = limits.sending.nanosAfter(bytes, replicas.clock().nanos());
+        if (waitNanos > 0) {
+            timers.startSingleTimer(new Continue(transfer.id), Duration.ofNanos(waitNanos));
         }
+        pull.replyTo().accept(chunk);
     }
 
-    private Behavior<Command> onRelease(Release release) {
-        close(release.transfer());
+    private Behavior<Command> close(long id) {
+        timers.cancel(new Continue(id));
+        timers.cancel(new Release(id));
+        var transfer = open.remove(id);
+        if (transfer != null) {
+            limits.outgoing.decrementAndGet();
+            transfer.waiting.clear();
+            transfer.snapshot.close();
+        }
         return this;
     }
 
     private Behavior<Command> onPostStop() {
-        open.values().forEach(found -> found.snapshot.close());
+        open.values().forEach(transfer -> transfer.snapshot.close());
         open.clear();
         return this;
     }

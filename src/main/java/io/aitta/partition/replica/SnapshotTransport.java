@@ -2,32 +2,77 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
-import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
+import io.aitta.partition.replica.SnapshotServer.Position;
 import io.aitta.partition.replica.SnapshotServer.Reply;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.SnapshotRequest;
 import io.aitta.proto.record.v1.SnapshotResponse;
 import io.aitta.storage.rocksdb.ReplicaStore;
-import java.util.Map;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
  * Carries the requests of this node's {@link SnapshotFetcher}s to the {@link SnapshotServer}s of other nodes, and the
- * other way round. A transfer has one request in flight, and a new one cancels the last. Thread-safe.
+ * other way round. It neither repeats nor orders anything. Thread-safe.
  */
 public final class SnapshotTransport implements DataTransport.Listener {
-    private record Call(NodeId node, long correlation, CompletableFuture<Optional<Reply>> reply) {}
+    /** Gets the events of one transfer, on the threads of the connections. Methods must not block. */
+    interface Receiver {
+        void responded(long correlation, Reply reply);
+
+        /** Any request or response so far may be lost. */
+        void connectionLost();
+    }
+
+    /** The receiving end of a snapshot transfer. */
+    final class Transfer {
+        private final long id = ThreadLocalRandom.current().nextLong();
+        private final NodeId source;
+        private final Receiver receiver;
+
+        private Transfer(NodeId source, Receiver receiver) {
+            this.source = source;
+            this.receiver = receiver;
+        }
+
+        boolean isSourceReachable() {
+            return health.isReachable(source);
+        }
+
+        /**
+         * Sends a {@link SnapshotServer.Pull}. There is no timeout.
+         *
+         * @return the correlation of its response, which is higher than all before
+         */
+        long pull(Position position) {
+            long correlation = lastCorrelation.incrementAndGet();
+            send(encode(position).setCorrelation(correlation));
+            return correlation;
+        }
+
+        /** Ends the transfer, here and at its source. */
+        void release() {
+            transfers.remove(this);
+            send(SnapshotRequest.newBuilder().setRelease(true));
+        }
+
+        private void send(SnapshotRequest.Builder request) {
+            var message = DataMessage.newBuilder().setSnapshotRequest(request.setTransfer(id));
+            network.send(source, message.build());
+        }
+    }
 
     private final DataTransport network;
     private final ClusterHealth health;
     private final Consumer<SnapshotServer.Command> server;
-    private final Map<Long, Call> calls = new ConcurrentHashMap<>();
+    /** At most {@link SnapshotLimits#MAX_SNAPSHOTS}. */
+    private final List<Transfer> transfers = new CopyOnWriteArrayList<>();
+
     private final AtomicLong lastCorrelation = new AtomicLong();
 
     /** @param server this node's {@link SnapshotServer} */
@@ -44,53 +89,20 @@ public final class SnapshotTransport implements DataTransport.Listener {
         this.server = server;
     }
 
-    boolean isReachable(NodeId node) {
-        return health.isReachable(node);
-    }
-
-    /**
-     * Sends a {@link SnapshotServer.Pull}.
-     *
-     * @return never fails. Empty if the node cannot be reached, or its connection is lost. There is no timeout
-     */
-    CompletableFuture<Optional<Reply>> pull(NodeId node, long transfer, PartitionId partition, byte[] afterRow) {
-        var pull = SnapshotRequest.Pull.newBuilder().setPartition(RequestCodec.encode(partition));
-        if (afterRow != null) {
-            pull.setAfterRow(UnsafeByteOperations.unsafeWrap(afterRow));
-        }
-        return call(node, SnapshotRequest.newBuilder().setTransfer(transfer).setPull(pull));
-    }
-
-    /** As {@link #pull}, for a {@link SnapshotServer.PullHistory}. */
-    CompletableFuture<Optional<Reply>> pullHistory(NodeId node, long transfer, long after) {
-        return call(node, SnapshotRequest.newBuilder().setTransfer(transfer).setHistoryAfter(after));
-    }
-
-    /** Ends a transfer. */
-    void release(NodeId node, long transfer) {
-        calls.remove(transfer);
-        send(node, SnapshotRequest.newBuilder().setTransfer(transfer).setRelease(true));
-    }
-
-    private CompletableFuture<Optional<Reply>> call(NodeId node, SnapshotRequest.Builder request) {
-        var call = new Call(node, lastCorrelation.incrementAndGet(), new CompletableFuture<>());
-        calls.put(request.getTransfer(), call);
-        if (isReachable(node)) {
-            send(node, request.setCorrelation(call.correlation()));
-        } else {
-            call.reply().complete(Optional.empty());
-        }
-        return call.reply();
-    }
-
-    private void send(NodeId node, SnapshotRequest.Builder request) {
-        network.send(node, DataMessage.newBuilder().setSnapshotRequest(request).build());
+    /** Begins a transfer from another node. The caller must {@link Transfer#release} it. */
+    Transfer open(NodeId source, Receiver receiver) {
+        var transfer = new Transfer(source, receiver);
+        transfers.add(transfer);
+        return transfer;
     }
 
     @Override
     public void connectionLost(NodeId node) {
-        calls.values().stream().filter(call -> call.node().equals(node)).forEach(call -> call.reply()
-                .complete(Optional.empty()));
+        for (var transfer : transfers) {
+            if (transfer.source.equals(node)) {
+                transfer.receiver.connectionLost();
+            }
+        }
     }
 
     @Override
@@ -99,31 +111,52 @@ public final class SnapshotTransport implements DataTransport.Listener {
             server.accept(decode(from, message.getSnapshotRequest()));
         } else if (message.hasSnapshotResponse()) {
             var response = message.getSnapshotResponse();
-            var call = calls.get(response.getTransfer());
-            if (call != null && call.correlation() == response.getCorrelation()) {
-                call.reply().complete(Optional.of(decode(response)));
+            for (var transfer : transfers) {
+                if (transfer.id == response.getTransfer()) {
+                    transfer.receiver.responded(response.getCorrelation(), decode(response));
+                }
             }
         }
     }
 
+    private static SnapshotRequest.Builder encode(Position position) {
+        var request = SnapshotRequest.newBuilder();
+        if (position instanceof Position.AfterRequest after) {
+            return request.setAfterRequest(after.correlation());
+        } else if (position instanceof Position.AfterEntry after) {
+            return request.setHistoryAfter(after.index());
+        }
+        var after = (Position.AfterRow) position;
+        var pull = SnapshotRequest.Pull.newBuilder().setPartition(RequestCodec.encode(after.partition()));
+        if (after.row() != null) {
+            pull.setAfterRow(UnsafeByteOperations.unsafeWrap(after.row()));
+        }
+        return request.setPull(pull);
+    }
+
     private SnapshotServer.Command decode(NodeId from, SnapshotRequest request) {
         long transfer = request.getTransfer();
+        if (request.hasRelease()) {
+            return new SnapshotServer.Release(transfer);
+        }
         Consumer<Reply> replyTo = reply -> {
             var response = encode(reply).setTransfer(transfer).setCorrelation(request.getCorrelation());
             network.send(
                     from, DataMessage.newBuilder().setSnapshotResponse(response).build());
         };
+        return new SnapshotServer.Pull(from, transfer, request.getCorrelation(), positionOf(request), replyTo);
+    }
+
+    private static Position positionOf(SnapshotRequest request) {
         var pull = request.getPull();
         return switch (request.getKindCase()) {
             case PULL ->
-                new SnapshotServer.Pull(
+                new Position.AfterRow(
                         RequestCodec.decode(pull.getPartition()),
-                        transfer,
-                        pull.hasAfterRow() ? pull.getAfterRow().toByteArray() : null,
-                        replyTo);
-            case HISTORY_AFTER -> new SnapshotServer.PullHistory(transfer, request.getHistoryAfter(), replyTo);
-            case RELEASE -> new SnapshotServer.Release(transfer);
-            case KIND_NOT_SET -> throw new IllegalArgumentException("a snapshot request of an unknown kind");
+                        pull.hasAfterRow() ? pull.getAfterRow().toByteArray() : null);
+            case HISTORY_AFTER -> new Position.AfterEntry(request.getHistoryAfter());
+            case AFTER_REQUEST -> new Position.AfterRequest(request.getAfterRequest());
+            case RELEASE, KIND_NOT_SET -> throw new IllegalArgumentException("a snapshot request of an unknown kind");
         };
     }
 
@@ -133,6 +166,8 @@ public final class SnapshotTransport implements DataTransport.Listener {
             return response.setRetryLater(later.reason());
         } else if (reply instanceof SnapshotServer.HistoryChunk history) {
             return response.setHistory(UnsafeByteOperations.unsafeWrap(history.event()));
+        } else if (reply instanceof SnapshotServer.Skipped) {
+            return response.setSkipped(true);
         }
         var chunk = (SnapshotServer.Chunk) reply;
         var rows = chunk.rows();
@@ -141,7 +176,8 @@ public final class SnapshotTransport implements DataTransport.Listener {
                 .setRows(UnsafeByteOperations.unsafeWrap(rows.rows()))
                 .setIsLast(rows.isLast())
                 .setChecksum(rows.checksum())
-                .setTotalBytes(chunk.totalBytes());
+                .setTotalBytes(chunk.totalBytes())
+                .setMaxWindow(chunk.maxWindow());
         if (rows.lastRow() != null) {
             encoded.setLastRow(UnsafeByteOperations.unsafeWrap(rows.lastRow()));
         }
@@ -154,6 +190,7 @@ public final class SnapshotTransport implements DataTransport.Listener {
             case HISTORY ->
                 new SnapshotServer.HistoryChunk(response.getHistory().toByteArray());
             case RETRY_LATER -> new SnapshotServer.RetryLater(response.getRetryLater());
+            case SKIPPED -> SnapshotServer.Skipped.INSTANCE;
             case KIND_NOT_SET -> throw new IllegalArgumentException("a snapshot response of an unknown kind");
         };
     }
@@ -162,6 +199,6 @@ public final class SnapshotTransport implements DataTransport.Listener {
         byte[] lastRow = chunk.hasLastRow() ? chunk.getLastRow().toByteArray() : null;
         var rows =
                 new ReplicaStore.Chunk(chunk.getRows().toByteArray(), lastRow, chunk.getIsLast(), chunk.getChecksum());
-        return new SnapshotServer.Chunk(chunk.getApplyState(), rows, chunk.getTotalBytes());
+        return new SnapshotServer.Chunk(chunk.getApplyState(), rows, chunk.getTotalBytes(), chunk.getMaxWindow());
     }
 }

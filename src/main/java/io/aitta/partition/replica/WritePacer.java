@@ -59,7 +59,7 @@ public final class WritePacer {
         }
     }
 
-    /** Accounts for a log entry that a primary has proposed. */
+    /** Accounts for a log entry that a primary has proposed, or for a chunk of a snapshot. */
     void proposed(int bytes, long nowNanos) {
         double now = backlog;
         if (now > 0) {

@@ -13,6 +13,18 @@
  * sent to a secondary until that has acknowledged it. A large outcome stays in its session's row, and is read from
  * there if the batch comes again.
  *
+ * <h2>Snapshots</h2>
+ *
+ * <pre>{@code
+ * primary offers -> rows, in key order -> retained entries -> store switches -> store is flushed -> binlog records it
+ * }</pre>
+ *
+ * <p>{@code SnapshotFetcher} requests chunks from the primary's {@code SnapshotServer}, and resumes at a key after an
+ * interruption. Three limits set its speed: {@code SnapshotWindow} for the network and the heap, {@code SpareBandwidth}
+ * for the disks and CPUs of both nodes, and {@code WritePacer} for the receiver's compactions. A crash before the flush
+ * leaves the old rows, and one after it leaves a store that is ahead of its binlog, which {@code RaftNode.start} accepts.
+ * A transfer begins again if either node restarts, or if the primary changes.
+ *
  * <h2>Splits</h2>
  *
  * <p>A split begins with one epoch, which shrinks the parent and adds the child, once {@code MembershipAudit} has found

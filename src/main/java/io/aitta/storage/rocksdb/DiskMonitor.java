@@ -49,8 +49,6 @@ public final class DiskMonitor implements AutoCloseable {
     private volatile Long checkingSinceNanos;
     /** Why there is no space; null if there is space. */
     private volatile String withoutSpace;
-    /** The free space at the last check, on the fullest disk. */
-    private volatile long freeBytes = Long.MAX_VALUE;
 
     private volatile Path fullestDirectory;
 
@@ -92,10 +90,12 @@ public final class DiskMonitor implements AutoCloseable {
 
     /**
      * Whether snapshots may use this many bytes. They may use a part of the reserve, because they may replace more data
-     * than they bring. Most of it must stay free for compactions. Never blocks.
+     * than they bring. Most of it must stay free for compactions. Measured now, because a snapshot can fill a small
+     * disk between two checks, so it blocks if the disk does.
      */
     public boolean hasSpaceForSnapshot(long bytes) {
-        return space == DiskSpace.ENOUGH || bytes <= freeBytes / 4;
+        long free = measureFreeBytes();
+        return space == DiskSpace.ENOUGH && free >= reserveBytes || bytes <= free / 4;
     }
 
     /**
@@ -106,11 +106,14 @@ public final class DiskMonitor implements AutoCloseable {
         if (space != DiskSpace.ENOUGH) {
             return -1;
         }
-        long free = directories.stream()
+        return measureFreeBytes() - reserveBytes;
+    }
+
+    private long measureFreeBytes() {
+        return directories.stream()
                 .mapToLong(directory -> directory.toFile().getUsableSpace())
                 .min()
                 .orElseThrow();
-        return free - reserveBytes;
     }
 
     /** The node's disks, each once. Measured now, so it blocks if a disk does. */
@@ -191,7 +194,6 @@ public final class DiskMonitor implements AutoCloseable {
                 return "the directory " + directory + " cannot be checked: " + e;
             }
         }
-        freeBytes = least;
         fullestDirectory = fullest;
         isNearReserve = least / NEAR < reserveBytes;
         updateLevel(space.with(least, minFreeBytes, reserveBytes), fullest, least);

@@ -15,6 +15,8 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.rocksdb.BlockBasedTableConfig;
@@ -91,6 +93,7 @@ final class Engine {
     private final Path directory;
     private final CloseGuard guard;
     private final RocksDB db;
+    private final Options options;
     private final Reclaimer reclaimer;
     private final Deque<RocksObject> natives;
     private final Statistics statistics;
@@ -106,10 +109,19 @@ final class Engine {
     /** Null until there are files. */
     private volatile CompressionRatio filesToRows;
 
+    /** The open snapshots that rely on {@link #reclaim} to tell them before their files are removed. */
+    final Set<RowSnapshot> renewableSnapshots = ConcurrentHashMap.newKeySet();
+
     private Engine(
-            Path directory, RocksDB db, Deque<RocksObject> natives, Statistics statistics, Corruption corruption) {
+            Path directory,
+            RocksDB db,
+            Options options,
+            Deque<RocksObject> natives,
+            Statistics statistics,
+            Corruption corruption) {
         this.statistics = statistics;
         this.directory = directory;
+        this.options = options;
         this.db = db;
         this.natives = natives;
         guard = new CloseGuard(directory, corruption);
@@ -140,7 +152,8 @@ final class Engine {
             var options = options(blockCacheBytes, writeBufferBytes, natives)
                     .setCreateIfMissing(isNew)
                     .setStatistics(statistics);
-            return new Engine(directory, RocksDB.open(options, directory.toString()), natives, statistics, corruption);
+            var db = RocksDB.open(options, directory.toString());
+            return new Engine(directory, db, options, natives, statistics, corruption);
         } catch (IOException e) {
             closeAll(natives);
             throw new StoreException("the store's directory " + directory + " cannot be used: " + e, e);
@@ -218,6 +231,15 @@ final class Engine {
 
     RocksDB db() {
         return db;
+    }
+
+    Path directory() {
+        return directory;
+    }
+
+    /** The options with which RocksDB was opened. They must not be changed or closed. */
+    Options options() {
+        return options;
     }
 
     byte[] get(byte[] key) throws RocksDBException {
@@ -327,6 +349,7 @@ final class Engine {
      * Unless the removal of the range was flushed before, a crash can bring back some of its rows.
      */
     void reclaim(RowKeys.Range range) throws RocksDBException {
+        renewableSnapshots.forEach(snapshot -> snapshot.keepFilesIfIn(range));
         db.deleteFilesInRanges(db.getDefaultColumnFamily(), List.of(range.from(), range.to()), false);
         // One of the removed files may have contained the tombstone of the range, and files that reach beyond the range
         // may still contain older rows. So the range is deleted again.

@@ -86,6 +86,14 @@ public interface ReplicaStore {
     }
 
     /**
+     * Like {@link #view}, for a snapshot transfer that may take hours. Each {@link View#next} releases the files that
+     * compactions have replaced.
+     */
+    default View transferView() {
+        return view();
+    }
+
+    /**
      * Estimates how many keys are selected, and how large they and their values are, without the rows of
      * collections.
      *
@@ -148,7 +156,8 @@ public interface ReplicaStore {
         Page everything(ByteString after, int maxRows, int maxBytes);
 
         /**
-         * Reads all rows, of every kind, for a snapshot transfer.
+         * Reads all rows, of every kind, in key order, for a snapshot transfer. Must not be mixed with the other
+         * methods.
          *
          * @param afterRow null to start with the first row; otherwise the {@link Chunk#lastRow()} of the previous
          *     chunk. The same argument gives the same chunk again, so that an interrupted transfer can continue
@@ -212,7 +221,7 @@ public interface ReplicaStore {
     /**
      * Some rows of a view.
      *
-     * @param rows an opaque encoding for {@link Staging#write(byte[])}
+     * @param rows an opaque encoding for {@link Staging#write}
      * @param lastRow the row after which to continue; null if {@code isLast} and there are no rows
      * @param isLast whether no rows follow
      * @param checksum CRC32C of {@code rows}
@@ -222,15 +231,17 @@ public interface ReplicaStore {
     /** Rows of a snapshot that are not live yet. Readers do not see them before they are installed. */
     interface Staging {
         /**
-         * Writes rows. With the last chunk, it flushes them all, which may take seconds.
+         * Writes the next rows. Now and then this fsyncs a file, which may take a while.
          *
-         * @throws IllegalArgumentException if the chunk does not decode or its checksum is wrong; nothing was written
-         *     then
+         * @throws IllegalArgumentException if the chunk does not decode, its checksum is wrong, or its rows do not
+         *     follow the earlier ones; nothing was written then
+         * @throws StoreException if the disk fails; the staging can then only be discarded
          */
         void write(Chunk chunk);
 
         /**
-         * Atomically replaces the live data with the staged rows. They are durable on return.
+         * Atomically replaces the live data with the staged rows. A crash before the next {@link Store#flush} may
+         * undo that as a whole. That flush also frees the space of the replaced rows.
          *
          * @param applyState the complete apply state of the snapshot; only its data id is ignored
          * @throws IllegalStateException if the last chunk was not written, or the staging has ended

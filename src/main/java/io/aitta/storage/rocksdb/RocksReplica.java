@@ -48,7 +48,7 @@ final class RocksReplica implements ReplicaStore {
     private final RowCache cache;
     private final CachedRows cached;
     private final StampedLock rows = new StampedLock();
-    private final AtomicReference<Staging> staging = new AtomicReference<>();
+    private final AtomicReference<StagedSnapshot> staging = new AtomicReference<>();
     private volatile ExpiryIndex expiry = new ExpiryIndex();
     private volatile boolean dropped;
 
@@ -276,6 +276,14 @@ final class RocksReplica implements ReplicaStore {
         return changing("begin a view", () -> store.viewOf(snapshot(true)));
     }
 
+    @Override
+    public View transferView() {
+        return changing("begin a view", () -> {
+            cached.writeBack();
+            return store.viewOf(RowSnapshot.renewable(engine, partition));
+        });
+    }
+
     /** Reads RocksDB alone, after a write-back. So a view that stays open for long keeps no rows in the heap. */
     private RowSnapshot snapshot(boolean fillsCache) throws RocksDBException {
         cached.writeBack();
@@ -315,25 +323,31 @@ final class RocksReplica implements ReplicaStore {
     @Override
     public Staging stage() {
         requireThere();
-        var next = new StagedSnapshot(engine, this, store.newDataId());
+        var next = new StagedSnapshot(engine, this, store.newDataId(), store.stagingSizes);
         replaceStaging(next);
         return next;
     }
 
-    private void replaceStaging(Staging nextOrNull) {
+    private void replaceStaging(StagedSnapshot nextOrNull) {
         Optional.ofNullable(staging.getAndSet(nextOrNull)).ifPresent(Staging::discard);
     }
 
-    /** Makes the rows of a snapshot valid. Deletes all previous rows, and returns their range. Called inside the guard. */
-    RowKeys.Range switchTo(ApplyStateRecord next) throws RocksDBException {
-        return takingRowsAway(() -> {
+    /** Called when the store is closed. */
+    void closeStagedFile() {
+        Optional.ofNullable(staging.get()).ifPresent(StagedSnapshot::closeFile);
+    }
+
+    /** Makes the rows of a snapshot valid, and deletes all previous rows. Called inside the guard. */
+    void switchTo(ApplyStateRecord next) throws RocksDBException {
+        takingRowsAway(() -> {
             var replaced = RowKeys.rowsOf(applyState());
             try (var batch = new WriteBatch()) {
                 batch.deleteRange(replaced.from(), replaced.to());
                 cached.commit(batch, next);
             }
             expiry = new ExpiryIndex();
-            return replaced;
+            store.reclaimAfterFlush(replaced);
+            return null;
         });
     }
 

@@ -35,6 +35,9 @@ public final class RocksStore implements Store {
     /** The version of the on-disk format. A store of another version is rejected. */
     static final int FORMAT = 7;
 
+    /** The rows that a snapshot replaces are left to RocksDB's own compactions if they are smaller than this. */
+    private static final long MIN_RECLAIMED_BYTES = 1 << 20;
+
     private final Engine engine;
     private final RowCache cache;
     private final TimeLimit timeLimit;
@@ -42,6 +45,12 @@ public final class RocksStore implements Store {
     private final Map<PartitionId, RocksReplica> replicas = new ConcurrentHashMap<>();
     private final Set<RowSnapshot> openSnapshots = ConcurrentHashMap.newKeySet();
     private final AtomicInteger lastDataId = new AtomicInteger();
+
+    /** The rows that snapshots have replaced since the last flush. A crash would make them valid again. */
+    private final Set<RowKeys.Range> replacedRows = ConcurrentHashMap.newKeySet();
+
+    /** Tests make them smaller. */
+    volatile StagedSnapshot.Sizes stagingSizes = StagedSnapshot.Sizes.DEFAULT;
 
     private RocksStore(RowCache cache, Duration executionTime) {
         this.engine = cache.engine;
@@ -127,6 +136,7 @@ public final class RocksStore implements Store {
     }
 
     private void load() throws RocksDBException {
+        IncomingFile.deleteLeftovers(engine.directory());
         var format = engine.get(RowKeys.FORMAT);
         if (format == null) {
             try (var changes = new WriteBatch()) {
@@ -231,10 +241,23 @@ public final class RocksStore implements Store {
     @Override
     public void flush() {
         engine.guard().inside("flush", () -> {
+            var replaced = List.copyOf(replacedRows);
             cache.writeBack();
             engine.flush();
+            for (var range : replaced) {
+                // Reclaiming flushes and compacts, which must not happen for each of thousands of small replicas.
+                if (replacedRows.remove(range)
+                        && Engine.withRanges(List.of(range), engine::approximateSizes)[0] >= MIN_RECLAIMED_BYTES) {
+                    engine.reclaim(range);
+                }
+            }
             return null;
         });
+    }
+
+    /** Frees the space of deleted rows once their deletion is durable. */
+    void reclaimAfterFlush(RowKeys.Range deleted) {
+        replacedRows.add(deleted);
     }
 
     @Override
@@ -345,6 +368,7 @@ public final class RocksStore implements Store {
         engine.close(() -> {
             openSnapshots.forEach(RowSnapshot::close);
             cache.writeBack();
+            replicas.values().forEach(RocksReplica::closeStagedFile);
         });
     }
 

@@ -17,6 +17,7 @@ import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.rocksdb.RocksDBException;
@@ -33,6 +34,8 @@ final class RocksView implements ReplicaStore.View {
     private final Consumer<RowSnapshot> onClose;
     /** Whether {@link #readInto} has been called. */
     private boolean isBegun;
+    /** The last row that {@link #next} has returned, if the iterator is just behind it; otherwise null. */
+    private byte[] lastRowRead;
 
     RocksView(CloseGuard guard, RowSnapshot snapshot, Consumer<RowSnapshot> onClose) {
         this.guard = guard;
@@ -153,7 +156,11 @@ final class RocksView implements ReplicaStore.View {
     @Override
     public ReplicaStore.Chunk next(byte[] afterRow, int maxBytes) {
         return guard.inside("read a snapshot", () -> {
-            seekAfter(afterRow);
+            // A seek would read the index again, and end RocksDB's readahead.
+            if (snapshot.renewIfFilesChanged() || afterRow == null || !Arrays.equals(afterRow, lastRowRead)) {
+                seekAfter(afterRow);
+            }
+            lastRowRead = null;
             var chunk = new ArrayList<SnapshotRow>();
             long bytes = 0;
             while (snapshot.isAtRow()) {
@@ -170,7 +177,9 @@ final class RocksView implements ReplicaStore.View {
                         .build());
                 snapshot.next();
             }
-            return Rows.toChunk(chunk, !snapshot.isAtRow());
+            var read = Rows.toChunk(chunk, !snapshot.isAtRow());
+            lastRowRead = read.lastRow();
+            return read;
         });
     }
 

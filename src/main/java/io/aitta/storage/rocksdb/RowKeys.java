@@ -33,6 +33,10 @@ final class RowKeys {
         boolean contains(byte[] key) {
             return Arrays.compareUnsigned(from, key) <= 0 && Arrays.compareUnsigned(key, to) < 0;
         }
+
+        boolean overlaps(Range other) {
+            return contains(other.from) || other.contains(from);
+        }
     }
 
     private RowKeys() {}

@@ -9,11 +9,16 @@ import org.rocksdb.DirectSlice;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
+import org.rocksdb.Snapshot;
 
 /**
  * The rows of a replica as of one point in time. It uses one RocksDB iterator, which sees the rows that existed when it
  * was created. It keeps their files even if the replica is dropped or replaced meanwhile (a RocksDB snapshot would not
  * survive the removal of whole files). The apply state, with the slots, is that of the same point.
+ *
+ * <p>An iterator keeps all files and memtables of the node that it began with. Over hours, compactions replace most of
+ * them, which could double the size of the store. So a {@linkplain #renewable renewable} one has a RocksDB snapshot too,
+ * and moves on to the current files. Then only the rows that were overwritten or deleted meanwhile take extra space.
  *
  * <p>Every method must be called inside the {@link CloseGuard}. Not thread-safe.
  */
@@ -25,15 +30,38 @@ final class RowSnapshot implements AutoCloseable {
     private final ByteBuffer bound = ByteBuffer.allocateDirect(RowKeys.DATA_ID_BYTES + RowLayout.PREFIX_BYTES);
 
     private final DirectSlice end = new DirectSlice(bound, bound.capacity());
+    private final Engine engine;
     private final ReadOptions options;
-    private final RocksIterator rows;
     private final ApplyStateRecord applyState;
+    /** Null unless this is renewable. */
+    private final Snapshot sequence;
+
+    private RocksIterator rows;
+    /** RocksDB's number for the set of files and memtables when the iterator was last renewed. */
+    private long superVersion;
+    /** Whether files with rows of this snapshot may be gone, so that only the current iterator still has them. */
+    private boolean keepsFiles;
+
     private byte[] key;
     private boolean closed;
 
     RowSnapshot(Engine engine, PartitionId partition, boolean fillsCache) throws RocksDBException {
+        this(engine, partition, fillsCache, null);
+    }
+
+    /** The replica's rows must not be taken away during this call. See {@link #renewIfFilesChanged}. */
+    static RowSnapshot renewable(Engine engine, PartitionId partition) throws RocksDBException {
+        var snapshot = new RowSnapshot(engine, partition, false, engine.db().getSnapshot());
+        engine.renewableSnapshots.add(snapshot);
+        return snapshot;
+    }
+
+    private RowSnapshot(Engine engine, PartitionId partition, boolean fillsCache, Snapshot sequence)
+            throws RocksDBException {
+        this.engine = engine;
+        this.sequence = sequence;
         bound.put(0, RowKeys.APPLY_STATES.to());
-        options = new ReadOptions().setIterateUpperBound(end).setFillCache(fillsCache);
+        options = new ReadOptions().setIterateUpperBound(end).setFillCache(fillsCache).setSnapshot(sequence);
         rows = engine.db().newIterator(options);
         try {
             byte[] applyStateKey = RowKeys.applyState(partition);
@@ -52,6 +80,37 @@ final class RowSnapshot implements AutoCloseable {
         return applyState;
     }
 
+    /**
+     * Releases the files and memtables that RocksDB has replaced, if this snapshot is renewable.
+     *
+     * @return whether the position was lost, so that a {@link #seek} must follow
+     */
+    synchronized boolean renewIfFilesChanged() throws RocksDBException {
+        requireOpen();
+        if (sequence == null || keepsFiles) {
+            return false;
+        }
+        long before = superVersion;
+        superVersion = engine.db().getLongProperty("rocksdb.current-super-version-number");
+        if (superVersion == before) {
+            return false;
+        }
+        rows.close();
+        rows = engine.db().newIterator(options);
+        return true;
+    }
+
+    /** Must be called before the files of a range are removed. Any thread may call it. */
+    synchronized void keepFilesIfIn(RowKeys.Range removed) {
+        keepsFiles |= removed.overlaps(RowKeys.rowsOf(applyState));
+    }
+
+    private void requireOpen() {
+        if (closed) {
+            throw new IllegalStateException("this snapshot of the store is closed");
+        }
+    }
+
     /** Moves to the first row from {@code rowKey} on. Iteration ends with the rows of its bucket and type. */
     void seek(byte[] rowKey) {
         seek(rowKey, RowLayout.bucketOf(rowKey), RowLayout.typeOf(rowKey));
@@ -59,9 +118,7 @@ final class RowSnapshot implements AutoCloseable {
 
     /** As above, but iteration ends with the rows of the given bucket and type. */
     void seek(byte[] rowKey, int lastBucket, byte lastType) {
-        if (closed) {
-            throw new IllegalStateException("this snapshot of the store is closed");
-        }
+        requireOpen();
         bound.put(0, RowKeys.row(applyState.getDataId(), RowLayout.end(lastBucket, lastType)));
         rows.seek(RowKeys.row(applyState.getDataId(), rowKey));
         key = null;
@@ -106,6 +163,10 @@ final class RowSnapshot implements AutoCloseable {
             rows.close();
             options.close();
             end.close();
+            if (sequence != null) {
+                engine.renewableSnapshots.remove(this);
+                engine.db().releaseSnapshot(sequence);
+            }
         }
     }
 }

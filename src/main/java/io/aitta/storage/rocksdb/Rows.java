@@ -8,6 +8,7 @@ import io.aitta.kv.RowBatch;
 import io.aitta.kv.RowLayout;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.SnapshotRows;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.zip.CRC32C;
@@ -49,8 +50,11 @@ final class Rows {
                 .addAllRows(rows)
                 .build()
                 .toByteArray();
-        var lastRow = rows.isEmpty() ? null : rows.get(rows.size() - 1).getKey().toByteArray();
-        return new ReplicaStore.Chunk(bytes, lastRow, isLast, checksum(bytes));
+        return new ReplicaStore.Chunk(bytes, lastKeyOf(rows), isLast, checksum(bytes));
+    }
+
+    private static byte[] lastKeyOf(List<SnapshotRow> rows) {
+        return rows.isEmpty() ? null : rows.get(rows.size() - 1).getKey().toByteArray();
     }
 
     /** @throws IllegalArgumentException if the chunk is corrupt, or of a newer release */
@@ -76,6 +80,10 @@ final class Rows {
         }
         for (SnapshotRow row : rows.getRowsList()) {
             requireRowKey(row.getKey());
+        }
+        // The checksum does not cover the last row, and a transfer that resumed at a wrong one would skip rows.
+        if (!Arrays.equals(chunk.lastRow(), lastKeyOf(rows.getRowsList()))) {
+            throw new IllegalArgumentException("a chunk does not end with the row that it names as its last");
         }
         return rows.getRowsList();
     }

@@ -1,74 +1,153 @@
 package io.aitta.storage.rocksdb;
 
+import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
+import java.util.List;
+import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
  * A snapshot that is being received, under a data id of its own. It becomes valid when one write batch makes the
- * replica's apply state name that id. One thread writes; any thread may discard it meanwhile.
+ * replica's apply state name that id. Until then its rows are garbage, which the store removes after a crash.
+ *
+ * <p>The first rows are written to the memtable, so that a small snapshot creates no file of its own. The others are
+ * written to {@link IncomingFile}s, each of which is ingested as soon as it is full.
+ *
+ * <p>One thread writes; any thread may discard it meanwhile.
  */
 final class StagedSnapshot implements ReplicaStore.Staging {
+    /**
+     * @param memtableBytes the size of the chunks that are written to the memtable
+     * @param firstFileBytes the size at which the first file is ingested
+     */
+    record Sizes(long memtableBytes, long firstFileBytes) {
+        static final Sizes DEFAULT = new Sizes(4 << 20, 32 << 20);
+
+        /**
+         * Files grow with the snapshot, to eight times the first. A small store so keeps files that it can compact within
+         * its disk reserve, and 1 TB has about 4,000 files. Each ingestion pauses the store's writes for one fsync.
+         */
+        long fileBytes(long receivedBytes) {
+            return Math.min(8 * firstFileBytes, firstFileBytes + receivedBytes / 256);
+        }
+    }
+
+    private enum State {
+        RECEIVING,
+        COMPLETE,
+        /** A write has failed, so rows may be missing. The snapshot can only be discarded. */
+        FAILED,
+        /** Installed or discarded. */
+        OVER
+    }
+
     private final Engine engine;
     private final RocksReplica replica;
     private final int dataId;
-    private volatile boolean isComplete;
+    private final Sizes sizes;
 
     // Guarded by this, which is locked inside the CloseGuard.
-    private boolean hasRows;
-    private boolean isOver;
+    private State state = State.RECEIVING;
+    private ByteString lastKey = ByteString.EMPTY;
+    private long bytes;
+    private int files;
+    /** Null between two files. */
+    private IncomingFile file;
 
-    StagedSnapshot(Engine engine, RocksReplica replica, int dataId) {
+    StagedSnapshot(Engine engine, RocksReplica replica, int dataId, Sizes sizes) {
         this.engine = engine;
         this.replica = replica;
         this.dataId = dataId;
+        this.sizes = sizes;
     }
 
     @Override
     public void write(ReplicaStore.Chunk chunk) {
-        var received = Rows.rowsIn(chunk);
+        var rows = Rows.rowsIn(chunk);
         engine.guard().inside("write a part of a snapshot", () -> {
-            try (var changes = new WriteBatch()) {
-                for (SnapshotRow row : received) {
-                    changes.put(
-                            RowKeys.row(dataId, row.getKey().toByteArray()),
-                            row.getRow().toByteArray());
-                }
-                synchronized (this) {
-                    requireCurrent();
-                    hasRows = true;
-                    engine.write(changes);
-                }
-            }
-            if (chunk.isLast()) {
-                // Flush now, so that the flush in install(), which blocks the replica thread, has little to do.
-                engine.flush();
-                isComplete = true;
-            }
+            write(rows, chunk.rows().length, chunk.isLast());
             return null;
         });
     }
 
+    private synchronized void write(List<SnapshotRow> rows, int chunkBytes, boolean isLast) throws RocksDBException {
+        require(State.RECEIVING, "the last chunk of the snapshot has been written already");
+        lastKey = requireAscending(rows);
+        // This state remains if a write below throws.
+        state = State.FAILED;
+        bytes += chunkBytes;
+        if (bytes <= sizes.memtableBytes()) {
+            writeToMemtable(rows);
+        } else if (!rows.isEmpty()) {
+            writeToFile(rows);
+        }
+        if (file != null && (isLast || file.bytes() >= sizes.fileBytes(bytes))) {
+            file.ingest();
+            closeFile();
+        }
+        state = isLast ? State.COMPLETE : State.RECEIVING;
+    }
+
+    /** Returns the highest key so far. */
+    private ByteString requireAscending(List<SnapshotRow> rows) {
+        var order = ByteString.unsignedLexicographicalComparator();
+        var previous = lastKey;
+        for (SnapshotRow row : rows) {
+            if (order.compare(previous, row.getKey()) >= 0) {
+                throw new IllegalArgumentException("a chunk has a row that does not follow the rows before it");
+            }
+            previous = row.getKey();
+        }
+        // A copy, because the key would keep its whole chunk in the heap.
+        return ByteString.copyFrom(previous.toByteArray());
+    }
+
+    private void writeToMemtable(List<SnapshotRow> rows) throws RocksDBException {
+        try (var batch = new WriteBatch()) {
+            for (SnapshotRow row : rows) {
+                batch.put(keyOf(row), row.getRow().toByteArray());
+            }
+            engine.write(batch);
+        }
+    }
+
+    private void writeToFile(List<SnapshotRow> rows) throws RocksDBException {
+        if (file == null) {
+            file = new IncomingFile(engine, dataId + "-" + ++files);
+        }
+        for (SnapshotRow row : rows) {
+            file.put(keyOf(row), row.getRow().toByteArray());
+        }
+    }
+
+    private byte[] keyOf(SnapshotRow row) {
+        return RowKeys.row(dataId, row.getKey().toByteArray());
+    }
+
+    /** Also called when the store is closed. */
+    synchronized void closeFile() {
+        var open = file;
+        file = null;
+        if (open != null) {
+            open.close();
+        }
+    }
+
     @Override
     public void install(ApplyStateRecord of) {
-        if (!isComplete) {
-            throw new IllegalStateException("the last chunk of the snapshot has not been written yet");
-        }
         var next = of.toBuilder()
                 .setRecordVersion(Rows.RECORD_VERSION)
                 .setDataId(dataId)
                 // The source may have started removing its replica.
                 .clearLeaving();
         engine.guard().inside("install a snapshot", () -> {
-            RowKeys.Range replaced;
             synchronized (this) {
-                requireCurrent();
-                replaced = replica.switchTo(next.build());
-                isOver = true;
+                require(State.COMPLETE, "the last chunk of the snapshot has not been written yet");
+                replica.switchTo(next.build());
+                state = State.OVER;
             }
-            engine.flush();
-            engine.reclaim(replaced);
             return null;
         });
     }
@@ -77,22 +156,36 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     public void discard() {
         engine.guard().inside("discard a snapshot", () -> {
             synchronized (this) {
-                boolean leavesRows = hasRows && !isOver;
-                isOver = true;
-                if (leavesRows) {
-                    // No flush is needed: rows that a crash brings back are removed when the store is opened.
-                    engine.reclaim(RowKeys.rowsOf(dataId, SlotRange.ALL));
+                if (state != State.OVER) {
+                    state = State.OVER;
+                    closeFile();
+                    removeRows();
                 }
             }
             return null;
         });
     }
 
-    private void requireCurrent() {
+    /** No flush is needed: rows that a crash brings back are removed when the store is opened. */
+    private void removeRows() throws RocksDBException {
+        var rows = RowKeys.rowsOf(dataId, SlotRange.ALL);
+        if (files > 0) {
+            engine.reclaim(rows);
+        } else if (bytes > 0) {
+            try (var batch = new WriteBatch()) {
+                batch.deleteRange(rows.from(), rows.to());
+                engine.write(batch);
+            }
+        }
+    }
+
+    private void require(State expected, String otherwise) {
         replica.requireThere();
-        if (isOver) {
+        if (state == State.OVER || state == State.FAILED) {
             throw new IllegalStateException("this staging for " + replica.partition()
-                    + " is over: installed, discarded, or another one was begun");
+                    + " is over: it was installed or discarded, a write has failed, or another one was begun");
+        } else if (state != expected) {
+            throw new IllegalStateException(otherwise);
         }
     }
 }

@@ -25,7 +25,7 @@ public interface Store extends AutoCloseable {
     /** The partitions that have data now. */
     Set<PartitionId> partitions();
 
-    /** Makes everything durable that was applied before the call. */
+    /** Makes everything durable that was applied or installed before the call. */
     void flush();
 
     /**

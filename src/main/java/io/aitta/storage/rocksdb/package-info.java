@@ -10,7 +10,7 @@
  *
  * <p>A row's key is a data id, a bucket, a type and the client's key ({@code RowKeys}, {@code RowLayout}). So a replica
  * is one range of rows, and a split only divides that range: it writes two apply states and a copy of the sessions. A
- * snapshot is received under a new data id, and installed by switching the apply state to it. The price is a seek into
+ * snapshot is ingested under a new data id, and installed by switching the apply state to it. The price is a seek into
  * each of the 256 buckets for a key range without a hash tag. {@code ExpiryIndex} avoids those seeks for expired keys,
  * and {@code RangeDeletion} avoids most of the range tombstones.
  *

@@ -627,6 +627,10 @@ class CheckServiceTest {
         assertThat(beforeRestart()).singleElement().asString().contains("has not been recovered");
         instead(0, "n002", replica(Role.ROLE_SECONDARY, 0));
         assertThat(beforeRestart()).singleElement().asString().endsWith("is receiving a snapshot");
+        var receiving = replica(Role.ROLE_SECONDARY, 0).toBuilder();
+        receiving.getStateBuilder().setReceivedBytes(3L << 30).setSnapshotBytes(1L << 40);
+        instead(0, "n002", receiving.build());
+        assertThat(beforeRestart()).singleElement().asString().endsWith("snapshot: 3,072 MiB of about 1,048,576 MiB");
 
         allIsWell();
         var five = view.current().table("users").orElseThrow().withReplicas(5);

@@ -51,7 +51,7 @@ final class FaultyStore {
                                 : method.invoke(rows, arguments));
     }
 
-    private static <T> T replace(Class<T> type, T real, String name, Function<Object[], Object> replacement) {
+    static <T> T replace(Class<T> type, T real, String name, Function<Object[], Object> replacement) {
         return Reflection.newProxy(type, (proxy, method, arguments) -> {
             try {
                 return method.getName().equals(name) ? replacement.apply(arguments) : method.invoke(real, arguments);

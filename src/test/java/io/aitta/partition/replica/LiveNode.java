@@ -20,6 +20,7 @@ import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.routing.PartitionRouter;
+import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.LoadReport;
@@ -64,6 +65,7 @@ public final class LiveNode implements AutoCloseable {
     private final LiveHealth peers;
     final ActorTestKit kit;
     private final Address address;
+    final DataTransport data;
     final Journal journal;
     public final Metrics metrics;
     final Store store;
@@ -98,7 +100,7 @@ public final class LiveNode implements AutoCloseable {
         kit = ActorTestKit.create("live", journal.overrides().withFallback(config));
         replicas.stalls().start(id, kit.system(), journal::busyNanos, StallDetector.LIMIT);
         health = peers.monitor(kit, replicas.stalls()::fault);
-        var data = peers.connections.data(
+        data = peers.connections.data(
                 health, kit.system().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER)));
         var entities = new ReplicaEntities(kit.system(), id);
         requests = new RequestTransport(data, replicas, entities::tell);

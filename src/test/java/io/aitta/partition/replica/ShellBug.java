@@ -25,6 +25,8 @@ enum ShellBug {
     EVALUATES_TOO_EARLY(Kind.KILL),
     /** A checkpoint leaves rows in the row cache, so binlogs are purged before their rows are durable. */
     PURGES_BEFORE_WRITE_BACK(Kind.POWER_CUT),
+    /** A snapshot transfer resumes with the rows of a later index. */
+    RESUMES_ANOTHER_SNAPSHOT(Kind.ISOLATION),
     /** A parent keeps evaluating with the slots that it had before a split. */
     PARENT_KEEPS_SLOTS(null),
     /** Versions start again after a split. */

@@ -23,6 +23,7 @@ import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Status;
 import io.aitta.sim.VirtualProcess;
 import io.aitta.storage.journal.SimulatedDisk;
+import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.RocksStore;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.topology.PartitionInfo;
@@ -60,6 +61,11 @@ final class ShellNode {
     /** Much less than in a real node, so that disks often hang for longer. */
     private static final Duration STALL = Duration.ofMillis(400);
 
+    /** So small that a snapshot of a few keys has many chunks, and is often interrupted. */
+    private static final int SNAPSHOT_CHUNK_BYTES = 128;
+
+    private static final Duration SNAPSHOT_TIMEOUT = Duration.ofMillis(300);
+
     final NodeId id;
     final Assignments placements = new Assignments();
     private final ShellWorld world;
@@ -85,6 +91,7 @@ final class ShellNode {
             case LOG_CACHE -> cachesNothing ? 0 : 256 << 10;
             case SESSIONS -> cachesNothing ? 0 : 1 << 20;
             case WRITE_QUEUES -> 3 << 20;
+            case SNAPSHOTS -> 8 * SNAPSHOT_CHUNK_BYTES;
             default -> share.bytesOf(1 << 30);
         };
     }
@@ -126,7 +133,8 @@ final class ShellNode {
 
     /** At rest, only the caches may hold memory. A charge that is never released would in time block all writes. */
     void checkHeapIsReleased() {
-        for (var share : List.of(HeapShare.WRITE_QUEUES, HeapShare.UNCOMMITTED, HeapShare.LARGE_WRITES)) {
+        for (var share :
+                List.of(HeapShare.WRITE_QUEUES, HeapShare.UNCOMMITTED, HeapShare.LARGE_WRITES, HeapShare.SNAPSHOTS)) {
             long used = process.replicas.heap().usedBytes(share);
             if (used != 0) {
                 throw world.failed(id + " is at rest, but has charged " + used + " bytes to " + share);
@@ -199,7 +207,10 @@ final class ShellNode {
                         return Behaviors.same();
                     }),
                     "data-inbox");
-            var snapshotLimits = new SnapshotLimits(2, 0);
+            var snapshotLimits = new SnapshotLimits(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
+            Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, 100_000);
+            // The snapshots of n3 are sent as before an upgrade is finalized: with one request in flight.
+            replicas.setClusterVersion(id.value().equals("n3") ? 1 : 2);
             var transport = new RaftTransport(id, replicas, world::ids, this::transport);
             inbox = spawn(
                     Behaviors.receiveMessage(batch -> {
@@ -225,7 +236,7 @@ final class ShellNode {
                     new ReplicaContext.ReplicaLimits(
                             24, 12, 8, 512 << 10, 1 << 20, Duration.ofDays(30), Duration.ofSeconds(5)),
                     snapshotLimits,
-                    FaultyStore.of(store, world.planted),
+                    world.snapshots.watch(id, FaultyStore.of(store, world.planted)),
                     disk.binlogs(),
                     replicas,
                     null,
@@ -330,7 +341,9 @@ final class ShellNode {
             if (message.hasResponse() && world.planted == ShellBug.RESPONSES_LOST && world.random.nextInt(500) == 0) {
                 return;
             }
-            if (!world.isQuiet() && world.random.nextInt(300) == 0) {
+            // A world has only a few snapshots, and most of them should have to resume.
+            int odds = message.getSnapshotResponse().hasChunk() ? 3 : message.hasSnapshotResponse() ? 15 : 300;
+            if (!world.isQuiet() && world.random.nextInt(odds) == 0) {
                 dataInbox.tell(() -> data.loseConnectionTo(node));
                 world.send(this, node, there -> there.dataInbox.tell(() -> there.data.loseConnectionTo(id)));
                 return;

@@ -6,7 +6,6 @@ import io.aitta.history.History;
 import io.aitta.history.Linearizability;
 import io.aitta.kv.SlotRanges;
 import io.aitta.sim.VirtualTime;
-import io.aitta.storage.rocksdb.ContentDigest;
 import io.aitta.topology.PartitionInfo;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -44,6 +43,7 @@ final class ShellWorld implements AutoCloseable {
     final Random random;
     final VirtualTime time = new VirtualTime();
     final ShellTopology topology;
+    final ShellSnapshots snapshots = new ShellSnapshots(this);
     final History history = new History(time::nanos);
     private final Map<NodeId, ShellNode> nodes = new TreeMap<>();
     private final List<ShellClient> clients = new ArrayList<>();
@@ -264,15 +264,7 @@ final class ShellWorld implements AutoCloseable {
         if (!SlotRanges.of(replica.applyState()).equals(partition.slots())) {
             throw new AssertionError(partition.id() + " on " + node.id + " has " + replica.applyState());
         }
-        var digest = new ContentDigest();
-        try (var snapshot = replica.view()) {
-            boolean more = true;
-            while (more) {
-                more = snapshot.readInto(digest, 1 << 20);
-            }
-            return snapshot.applyState().getAppliedIndex() + " "
-                    + digest.of(snapshot.applyState()).whole();
-        }
+        return replica.applyState().getAppliedIndex() + " " + ShellSnapshots.digestOf(replica);
     }
 
     Optional<ShellNode> primary() {

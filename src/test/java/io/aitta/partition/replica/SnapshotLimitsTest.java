@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.partition.replica.SnapshotLimits.Pace.BURST_NANOS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,21 +14,42 @@ class SnapshotLimitsTest {
     private static final long SECOND = 1_000_000_000;
 
     @Test
-    void aChunkIsDelayedByThoseSentBefore() {
+    void aTransferWaitsForTheChunksBeforeExceptForAShortBurst() {
         var limits = new SnapshotLimits(4, 2 * MIB);
-        assertThat(limits.sending.nanosBefore(MIB, -SECOND)).isZero();
-        assertThat(limits.sending.nanosBefore(MIB, -SECOND)).isEqualTo(SECOND / 2);
-        assertThat(limits.sending.nanosBefore(MIB, -SECOND)).isEqualTo(SECOND);
-        assertThat(limits.sending.nanosBefore(MIB, 5 * SECOND))
+        assertThat(limits.sending.nanosAfter(MIB, -SECOND)).isEqualTo(SECOND / 2 - BURST_NANOS);
+        assertThat(limits.sending.nanosAfter(MIB, -SECOND)).isEqualTo(SECOND - BURST_NANOS);
+        assertThat(limits.sending.nanosAfter(-MIB, -SECOND)).as("a refund").isEqualTo(SECOND / 2 - BURST_NANOS);
+        assertThat(limits.sending.nanosAfter(1024, 5 * SECOND))
                 .as("after a pause")
                 .isZero();
     }
 
     @Test
-    void aFetcherWaitsBeforeRequestingMore() {
-        var limits = new SnapshotLimits(4, 2 * MIB);
-        assertThat(limits.fetching.nanosAfter(MIB, 0)).isEqualTo(SECOND / 2);
-        assertThat(limits.fetching.nanosAfter(MIB, SECOND / 2)).isEqualTo(SECOND / 2);
+    void theTransfersOfANodeShareItsHeap() {
+        var limits = new SnapshotLimits(4, 0);
+        limits.beginFetch();
+        assertThat(limits.maxWindow(16 * MIB)).isEqualTo(64);
+        limits.outgoing.addAndGet(3);
+        assertThat(limits.maxWindow(16 * MIB)).isEqualTo(16);
+        assertThat(limits.maxWindow(1024)).isOne();
+    }
+
+    @Test
+    void aLargeTransferMayBeInterruptedForLonger() {
+        var limits = new SnapshotLimits(4, 0);
+        assertThat(limits.resumeTimeout(MIB)).hasSeconds(30);
+        assertThat(limits.resumeTimeout(1000 * MIB)).hasSeconds(130);
+        assertThat(limits.resumeTimeout(1L << 40)).hasMinutes(10);
+    }
+
+    @Test
+    void byDefaultTheBandwidthIsWhatClientsLeave() {
+        var limits = SnapshotLimits.read(TestSettings.with(Map.of()));
+        var replicas = new LocalReplicas();
+        limits.yieldTo(new ClientDelays(replicas, () -> SECOND, Runnable::run));
+        assertThat(limits.sending.nanosAfter(1024 * MIB, 0)).isEqualTo(SECOND - BURST_NANOS);
+        replicas.readsServed.increment();
+        assertThat(limits.sending.nanosAfter(1024 * MIB, SECOND)).isEqualTo(2 * SECOND - BURST_NANOS);
     }
 
     @Test
@@ -57,8 +79,8 @@ class SnapshotLimitsTest {
     @Test
     void withoutALimitNobodyWaits() {
         var limits = new SnapshotLimits(4, 0);
-        assertThat(limits.sending.nanosBefore(MIB, 0)).isZero();
-        assertThat(limits.sending.nanosBefore(MIB, 0)).isZero();
+        assertThat(limits.sending.nanosAfter(MIB, 0)).isZero();
+        assertThat(limits.sending.nanosAfter(MIB, 0)).isZero();
         assertThat(limits.fetching.nanosAfter(MIB, 0)).isZero();
     }
 

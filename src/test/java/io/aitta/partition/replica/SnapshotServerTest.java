@@ -2,12 +2,19 @@ package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static io.aitta.partition.replica.Statuses.N1;
+import static io.aitta.partition.replica.Statuses.N2;
+import static io.aitta.partition.replica.Statuses.N3;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.NodeId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.SnapshotServer.Chunk;
+import io.aitta.partition.replica.SnapshotServer.Position;
+import io.aitta.partition.replica.SnapshotServer.Position.AfterRequest;
+import io.aitta.partition.replica.SnapshotServer.Position.AfterRow;
+import io.aitta.partition.replica.SnapshotServer.Reply;
 import io.aitta.partition.replica.SnapshotServer.RetryLater;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -18,6 +25,7 @@ import java.util.List;
 import java.util.Random;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ManualTime;
+import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -35,6 +43,9 @@ class SnapshotServerTest {
     @TempDir
     Path directory;
 
+    private final TestProbe<Reply> receiver = KIT.createTestProbe();
+    private final LocalReplicas replicas = new LocalReplicas();
+    private long correlation;
     private RocksStore store;
     private ReplicaStore rows;
     private ActorRef<SnapshotServer.Command> server;
@@ -43,10 +54,10 @@ class SnapshotServerTest {
     void open() {
         // With a smaller write buffer, compactions would read blocks too.
         store = RocksStore.open(directory, 8 << 20, 128 << 20);
-        var replicas = new LocalReplicas();
         rows = store.replica(PARTITION);
         replicas.add(new LocalReplica(
                 N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows, replicas));
+        replicas.setClusterVersion(2);
         var random = new Random(1);
         for (int i = 1; i <= 6; i++) {
             byte[] value = new byte[100_000];
@@ -106,7 +117,7 @@ class SnapshotServerTest {
         assertThat(after).as("the last row of the chunk before").isNotNull();
         assertThat(((Chunk) ask(1, after)).rows().rows()).isEqualTo(chunk.rows());
 
-        assertThat(ask(2, null)).isInstanceOf(RetryLater.class);
+        assertThat(ask(N3, 2, new AfterRow(PARTITION, null))).isInstanceOf(RetryLater.class);
         server.tell(new SnapshotServer.Release(1));
         assertThat(ask(1, after)).as("a snapshot that was closed").isInstanceOf(RetryLater.class);
         assertThat(ask(2, null)).isInstanceOf(Chunk.class);
@@ -125,10 +136,50 @@ class SnapshotServerTest {
         assertThat(ask(2, null)).isInstanceOf(Chunk.class);
     }
 
-    /** Each request has a sender of its own. */
-    private SnapshotServer.Reply ask(long transfer, byte[] after) {
-        var receiver = KIT.<SnapshotServer.Reply>createTestProbe();
-        server.tell(new SnapshotServer.Pull(PARTITION, transfer, after, receiver.getRef()::tell));
+    /** Otherwise a receiver that has restarted would wait for its own abandoned transfer. */
+    @Test
+    void aNewTransferReplacesTheEarlierOneOfTheSameReplica() {
+        byte[] after = ((Chunk) ask(1, null)).rows().lastRow();
+        assertThat(ask(2, null)).isInstanceOf(Chunk.class);
+        assertThat(ask(1, after)).isInstanceOf(RetryLater.class);
+    }
+
+    @Test
+    void aRequestThatFollowsALostOneGetsNoResponse() {
+        var first = (Chunk) ask(1, null);
+        var second = (Chunk) askForNext();
+        correlation++;
+        send(N2, 1, new AfterRequest(correlation));
+        var resumed = (Chunk) ask(1, first.rows().lastRow());
+        assertThat(resumed.rows().rows()).isEqualTo(second.rows().rows());
+    }
+
+    @Test
+    void aRowThatIsLargerThanAChunkUsesUpTheFollowingRequests() {
+        KIT.stop(server);
+        server = KIT.spawn(SnapshotServer.create(replicas, new SnapshotLimits(1, 0, 1_000, Duration.ofSeconds(5))));
+        int bytes = ((Chunk) ask(1, null)).rows().rows().length;
+        assertThat(bytes).isGreaterThan(3_000);
+        for (int i = 1; i < bytes / 1_000; i++) {
+            assertThat(askForNext()).isSameAs(SnapshotServer.Skipped.INSTANCE);
+        }
+        assertThat(askForNext()).isInstanceOf(Chunk.class);
+    }
+
+    private Reply ask(long transfer, byte[] after) {
+        return ask(N2, transfer, new AfterRow(PARTITION, after));
+    }
+
+    private Reply askForNext() {
+        return ask(N2, 1, new AfterRequest(correlation));
+    }
+
+    private Reply ask(NodeId from, long transfer, Position position) {
+        send(from, transfer, position);
         return receiver.receiveMessage(Duration.ofSeconds(20));
+    }
+
+    private void send(NodeId from, long transfer, Position position) {
+        server.tell(new SnapshotServer.Pull(from, transfer, ++correlation, position, receiver.getRef()::tell));
     }
 }

@@ -2,12 +2,17 @@ package io.aitta.partition.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.partition.transport.DataTransport;
+import io.aitta.partition.transport.Resets;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeTails;
+import io.aitta.proto.record.v1.DataMessage;
+import io.aitta.proto.record.v1.SnapshotResponse;
 import io.aitta.raft.Input;
 import io.aitta.raft.Input.Change;
 import io.aitta.raft.LogIndex;
@@ -22,7 +27,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -55,6 +62,8 @@ class SnapshotTransferTest {
         PARTITIONS.forEach(partition -> assignments.found(partition, Statuses.N1));
         n1 = new LiveNode("n1", dir.resolve("n1"), assignments, null, limits);
         n2 = new LiveNode("n2", dir.resolve("n2"), assignments, n1, limits);
+        n1.replicas.setClusterVersion(2);
+        n2.replicas.setClusterVersion(2);
         n1.await("n2", () -> n1.health.isReachable(Statuses.N2));
         n2.await("n1", () -> n2.health.isReachable(Statuses.N1));
         PARTITIONS.forEach(this::fill);
@@ -86,6 +95,44 @@ class SnapshotTransferTest {
         assertThat(atOnce).contains(1L).doesNotContain(2L, 3L);
         assertThat(fetched).as("bytes on the way").anyMatch(bytes -> bytes > MIB);
         assertThat(n2.read(PARTITIONS.get(2), "k5", ReadLevel.EVENTUAL)).hasSize(VALUE);
+    }
+
+    @Test
+    void aTransferResumesAfterItsConnectionsWereReset() {
+        var p = PARTITIONS.get(0);
+        var chunks = new CopyOnWriteArrayList<SnapshotResponse>();
+        var resets = new AtomicInteger();
+        n2.data.listen(new DataTransport.Listener() {
+            @Override
+            public void receive(NodeId from, DataMessage message) {
+                if (message.getSnapshotResponse().hasChunk()) {
+                    chunks.add(message.getSnapshotResponse());
+                    if (chunks.size() == 4 || chunks.size() == 8) {
+                        Resets.closeDataConnections(n2.data, from);
+                    }
+                }
+            }
+
+            @Override
+            public void connectionLost(NodeId node) {
+                resets.incrementAndGet();
+            }
+        });
+        addLearner(p);
+        n2.await("installed", () -> isInstalled(p));
+
+        assertThat(resets).hasValueGreaterThanOrEqualTo(2);
+        var first = chunks.get(0);
+        assertThat(chunks.stream()
+                        .filter(response -> response.getTransfer() == first.getTransfer())
+                        .map(SnapshotResponse::getChunk))
+                .as("the first transfer has reached its end")
+                .anyMatch(SnapshotResponse.Chunk::getIsLast)
+                .as("it has sent its first row once")
+                .filteredOn(chunk -> chunk.getLastRow().equals(first.getChunk().getLastRow()))
+                .hasSize(1);
+        assertThat(ShellSnapshots.digestOf(n2.replicas.get(p).store()))
+                .isEqualTo(ShellSnapshots.digestOf(n1.replicas.get(p).store()));
     }
 
     @Test

@@ -178,6 +178,7 @@ class ApplyPropertyTest {
         for (int i = 0; i < entries.size(); i++) {
             if (i == snapshotAt) {
                 Writes.transferSnapshot(steady, store.replica(FROM_SNAPSHOT), 50);
+                Planted.flushWithoutDirtyRows(store);
             }
             outcomes.add(applyNext(steady, entries));
             seen.accept(entries.get(i), outcomes.get(i));

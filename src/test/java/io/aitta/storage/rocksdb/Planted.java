@@ -28,6 +28,11 @@ public final class Planted {
         }
     }
 
+    /** Lets snapshots of a few rows take the path of large ones. See {@link StagedSnapshot.Sizes}. */
+    public static void ingestSooner(Store store, long memtableBytes, long fileBytes) {
+        ((RocksStore) store).stagingSizes = new StagedSnapshot.Sizes(memtableBytes, fileBytes);
+    }
+
     /** Flushes RocksDB, but leaves the dirty rows in the row cache. */
     public static void flushWithoutDirtyRows(Store store) {
         var engine = ((RocksStore) store).engine();

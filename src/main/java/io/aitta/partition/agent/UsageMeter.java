@@ -11,6 +11,7 @@ import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.PrimaryUsage;
 import io.aitta.proto.record.v1.UsageReport;
 import io.aitta.storage.rocksdb.StoreException;
+import io.aitta.topology.TableInfo;
 import io.aitta.topology.balancer.DiskCapacity;
 import io.aitta.topology.reconciler.ClusterUsage;
 import io.aitta.topology.reconciler.PartitionUsage;
@@ -102,17 +103,26 @@ public final class UsageMeter {
     }
 
     private PrimaryUsage primary(LocalReplica replica, SlotRange slots, long bytes) {
+        // This takes a lookup in the indexes of all levels for each bucket, and only matters for splits.
+        boolean needsBuckets = bytes > NEGLIGIBLE_BYTES && isSharded(replica.id());
         var usage = PrimaryUsage.newBuilder()
                 .setFirstSlot(slots.first())
                 .setLastSlot(slots.last())
                 .setBytes(bytes)
-                .setLargestBucketBytes(bytes > NEGLIGIBLE_BYTES ? node.store().largestBucketBytes(replica.id()) : 0)
+                .setLargestBucketBytes(needsBuckets ? node.store().largestBucketBytes(replica.id()) : 0)
                 .setBusy(replica.load().busy());
         replica.load().hotSlot().ifPresent(hot -> usage.getHotBuilder()
                 .setSlot(hot.slot())
                 .setKey(hot.key())
                 .setPercent(hot.percent()));
         return usage.build();
+    }
+
+    private boolean isSharded(PartitionId id) {
+        return Optional.ofNullable(node.topology().get())
+                .flatMap(topology -> topology.table(id.table()))
+                .map(TableInfo::isSharded)
+                .orElse(true);
     }
 
     /** Combines the measurements of several nodes. Reports without them are ignored. */

@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import com.google.common.math.LongMath;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -41,10 +42,12 @@ public final class DiskMonitor implements AutoCloseable {
     private final RocksStore store;
     private final List<Path> directories;
     private final long minFreeBytes;
-    private final long reserveBytes;
+    private final long configuredReserveBytes;
     private final Consumer<DiskSpace> listener;
     private final Thread thread = new Thread(this::run, "aitta-disk-monitor");
     private volatile boolean closing;
+    /** The configured reserve, plus what the compactions of a large store need. */
+    private volatile long reserveBytes;
     /** When the current check started; null if none is in progress. */
     private volatile Long checkingSinceNanos;
     /** Why there is no space; null if there is space. */
@@ -63,7 +66,8 @@ public final class DiskMonitor implements AutoCloseable {
      *
      * @param directories the directories that are written to
      * @param minFreeBytes a disk with less free space counts as full
-     * @param reserveBytes nothing should be added to a disk with less free space
+     * @param reserveBytes nothing should be added to a disk with less free space. The monitor adds to it as the store
+     *     grows beyond 8 GiB ({@link CompactionSizing})
      * @param listener called after every check, on the monitor's thread; must not block
      */
     public DiskMonitor(
@@ -75,6 +79,7 @@ public final class DiskMonitor implements AutoCloseable {
         this.store = store;
         this.directories = List.copyOf(directories);
         this.minFreeBytes = minFreeBytes;
+        this.configuredReserveBytes = reserveBytes;
         this.reserveBytes = reserveBytes;
         this.listener = listener;
         thread.setDaemon(true);
@@ -164,10 +169,22 @@ public final class DiskMonitor implements AutoCloseable {
             } catch (StoreException failed) {
                 // The store records the error itself. If it is closed, the result no longer matters.
             }
+            adaptToStore();
             withoutSpace = checkSpace();
             checkingSinceNanos = null;
             notifyListener();
             LockSupport.parkNanos(isNearReserve ? SHORT_INTERVAL_NANOS : INTERVAL_NANOS);
+        }
+    }
+
+    private void adaptToStore() {
+        try {
+            long storeBytes = store.sizeBytes();
+            reserveBytes =
+                    LongMath.saturatedAdd(configuredReserveBytes, CompactionSizing.extraReserveBytes(storeBytes));
+            store.sizeCompactionsFor(storeBytes);
+        } catch (StoreException failure) {
+            LOG.debug("The store's compactions were not adapted to its size", failure);
         }
     }
 

@@ -13,7 +13,6 @@ import java.util.Collections;
 import java.util.Deque;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -21,9 +20,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
+import org.rocksdb.CompressionOptions;
+import org.rocksdb.CompressionType;
 import org.rocksdb.FlushOptions;
 import org.rocksdb.HistogramType;
+import org.rocksdb.IndexType;
 import org.rocksdb.LRUCache;
+import org.rocksdb.MutableColumnFamilyOptions;
 import org.rocksdb.Options;
 import org.rocksdb.Range;
 import org.rocksdb.ReadOptions;
@@ -48,18 +51,24 @@ import org.rocksdb.WriteOptions;
  */
 final class Engine {
 
-    private static final int OPEN_FILES = 1024;
+    /**
+     * A terabyte has about 5,000 files. They should all stay open, because opening one reads its index and its filter.
+     */
+    private static final int OPEN_FILES = 65_536;
+
     private static final int BLOCK_BYTES = 8 * 1024;
     /** Pinned, because the default of a newer RocksDB may be one that the previous release cannot read. */
     private static final int TABLE_FORMAT = 7;
 
     private static final double BLOOM_BITS_PER_KEY = 10;
-    private static final double CACHE_SHARE_FOR_INDEXES = 0.3;
-    /**
-     * The bytes that running compactions write before they remove old files. It must fit into the free space that
-     * the node reserves.
-     */
-    private static final long COMPACTION_BYTES = 256L << 20;
+    /** The share of the cache in which index and filter blocks, and blocks that were read twice, outlive other blocks. */
+    private static final double CACHE_SHARE_FOR_INDEXES = 0.8;
+    /** The keys of an index block are prefix-compressed in groups of this many. */
+    private static final int INDEX_RESTART_INTERVAL = 8;
+    /** Higher levels of Zstandard cost more CPU time than they save space. */
+    private static final int BOTTOM_COMPRESSION_LEVEL = 1;
+    /** Cloud volumes limit the number of requests, so compactions make large ones. */
+    private static final long COMPACTION_READAHEAD_BYTES = 2L << 20;
 
     /** A file is compacted soon if this many of {@link #DELETION_WINDOW} consecutive rows are deletions. */
     private static final int DELETIONS_TO_COMPACT = 25_000;
@@ -108,6 +117,8 @@ final class Engine {
     private volatile long compactedAt;
     /** Null until there are files. */
     private volatile CompressionRatio filesToRows;
+    /** What the options of RocksDB were last set to. Only the thread that calls {@link #sizeCompactionsFor} uses it. */
+    private CompactionSizing compactionSizing = CompactionSizing.of(0);
 
     /** The open snapshots that rely on {@link #reclaim} to tell them before their files are removed. */
     final Set<RowSnapshot> renewableSnapshots = ConcurrentHashMap.newKeySet();
@@ -190,6 +201,11 @@ final class Engine {
                 .setFormatVersion(TABLE_FORMAT)
                 .setFilterPolicy(bloom)
                 .setOptimizeFiltersForMemory(true)
+                // The filters of 10^10 keys take 12 GB. In partitions, a cache miss reads 4 KiB of them, not megabytes.
+                .setIndexType(IndexType.kTwoLevelIndexSearch)
+                .setPartitionFilters(true)
+                .setPinTopLevelIndexAndFilter(true)
+                .setIndexBlockRestartInterval(INDEX_RESTART_INTERVAL)
                 // Indexes and filters are part of the cache. Otherwise their memory would grow with the data.
                 .setCacheIndexAndFilterBlocks(true)
                 .setCacheIndexAndFilterBlocksWithHighPriority(true)
@@ -198,7 +214,9 @@ final class Engine {
         var removed = TablePropertiesCollectorFactory.NewCompactOnDeletionCollectorFactory(
                 DELETION_WINDOW, DELETIONS_TO_COMPACT, 0);
         natives.push(removed);
-        int compactions = StoreSizing.ofThisMachine().compactions();
+        var bottomCompression = new CompressionOptions().setEnabled(true).setLevel(BOTTOM_COMPRESSION_LEVEL);
+        natives.push(bottomCompression);
+        var compactions = CompactionSizing.of(0);
         var options = RocksOptions.create(RowKeys.DATA_ID_BYTES + RowLayout.PREFIX_BYTES)
                 .setTableFormatConfig(table)
                 .setWriteBufferManager(writeBuffers)
@@ -211,10 +229,15 @@ final class Engine {
                 .setHardPendingCompactionBytesLimit(4 * PENDING_COMPACTION_BYTES.to())
                 .setMemtableMaxRangeDeletions(RANGES_TO_FLUSH)
                 .setMaxBytesForLevelBase(L0_FILES_TO_COMPACT * writeBufferBytes / 2)
-                .setMaxBackgroundJobs(1 + compactions)
+                // The last level has nine tenths of the data, and is rewritten least often.
+                .setBottommostCompressionType(CompressionType.ZSTD_COMPRESSION)
+                .setBottommostCompressionOptions(bottomCompression)
+                .setMaxBackgroundJobs(1 + compactions.threads())
                 .setMaxSubcompactions(1)
-                .setMaxCompactionBytes(COMPACTION_BYTES / compactions)
-                .setTargetFileSizeBase(COMPACTION_BYTES / compactions / 4)
+                .setCompactionReadaheadSize(COMPACTION_READAHEAD_BYTES)
+                .setMaxCompactionBytes(compactions.bytesEach())
+                .setTargetFileSizeBase(compactions.baseFileBytes())
+                .setTargetFileSizeMultiplier(CompactionSizing.FILE_GROWTH_PER_LEVEL)
                 .setMaxOpenFiles(FileDescriptorLimit.forStore(OPEN_FILES))
                 .setMaxFileOpeningThreads(1)
                 .setBytesPerSync(1 << 20)
@@ -371,6 +394,19 @@ final class Engine {
         }
     }
 
+    /** Adapts the size of new files and of compactions to a store of this size. Only one thread may call it. */
+    void sizeCompactionsFor(long storeBytes) throws RocksDBException {
+        var wanted = CompactionSizing.of(storeBytes);
+        if (!wanted.equals(compactionSizing)) {
+            // RocksDB uses new options even if it fails to save them, so a failure needs no retry.
+            compactionSizing = wanted;
+            db.setOptions(MutableColumnFamilyOptions.builder()
+                    .setMaxCompactionBytes(wanted.bytesEach())
+                    .setTargetFileSizeBase(wanted.baseFileBytes())
+                    .build());
+        }
+    }
+
     /** An action on key ranges. */
     @FunctionalInterface
     interface RangeAction<T> {
@@ -420,7 +456,7 @@ final class Engine {
 
     /**
      * The ratio of file size to raw row size across the store: below 1 for compressible data, and 1 if there are no
-     * files. Once there are files, it is recomputed at most once a minute, because that blocks writers.
+     * files. Once there are files, it is recomputed at most once a minute, because that reads some of them.
      */
     double filesToRows() throws RocksDBException {
         var known = filesToRows;
@@ -428,18 +464,9 @@ final class Engine {
         if (known != null && now - known.atNanos() < FILES_LOOKED_AT_NANOS) {
             return known.ratio();
         }
-        var files = db.getMapProperty("rocksdb.aggregated-table-properties");
-        double rows = number(files, "raw_key_size") + number(files, "raw_value_size");
-        double bytes = number(files, "data_size") + number(files, "index_size") + number(files, "filter_size");
-        if (rows == 0 || bytes == 0) {
-            return 1;
-        }
-        filesToRows = new CompressionRatio(now, bytes / rows);
-        return bytes / rows;
-    }
-
-    private static double number(Map<String, String> properties, String name) {
-        return Double.parseDouble(properties.getOrDefault(name, "0"));
+        var sampled = FileSample.filesToRows(db);
+        sampled.ifPresent(ratio -> filesToRows = new CompressionRatio(now, ratio));
+        return sampled.orElse(known == null ? 1 : known.ratio());
     }
 
     /** See {@link Store#backlog}. */

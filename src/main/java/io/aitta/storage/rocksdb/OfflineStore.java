@@ -36,6 +36,9 @@ public final class OfflineStore {
     /** The maximum number of problems that are described. Further ones are only counted. */
     private static final int MAX_PROBLEMS = 100;
 
+    /** Without a limit, RocksDB would open all files at once, and keep their indexes and filters in memory. */
+    private static final int OPEN_FILES = 64;
+
     /** A problem, and where it was found. */
     public record Problem(String partition, String row, String what) {}
 
@@ -91,7 +94,7 @@ public final class OfflineStore {
     /** @throws StoreException if the store cannot be opened */
     public static Found inspect(Path directory) {
         RocksDbLibrary.load();
-        try (var options = new Options();
+        try (var options = new Options().setMaxOpenFiles(OPEN_FILES);
                 var db = RocksDB.openReadOnly(options, directory.toString())) {
             var store = new OfflineStore(db);
             try (store.reading) {
@@ -109,7 +112,7 @@ public final class OfflineStore {
      */
     public static Map<PartitionId, ApplyStateRecord> applyStates(Path directory) {
         RocksDbLibrary.load();
-        try (var options = new Options();
+        try (var options = new Options().setMaxOpenFiles(OPEN_FILES);
                 var db = RocksDB.openReadOnly(options, directory.toString())) {
             var store = new OfflineStore(db);
             try (store.reading;

@@ -308,6 +308,14 @@ public final class RocksStore implements Store {
         });
     }
 
+    /** See {@link Engine#sizeCompactionsFor}. */
+    void sizeCompactionsFor(long storeBytes) {
+        engine.guard().inside("adapt its compactions to its size", () -> {
+            engine.sizeCompactionsFor(storeBytes);
+            return null;
+        });
+    }
+
     /** Frees the space of deleted data now, in the background, instead of only after many further writes. */
     public void compact() {
         engine.guard().inside("reclaim space", () -> {

@@ -9,22 +9,30 @@ import java.lang.management.ManagementFactory;
  *
  * @param memoryBytes all memory, the heap included
  */
-public record StoreSizing(long memoryBytes, long heapBytes, int cores) {
+public record StoreSizing(long memoryBytes, long heapBytes) {
 
     private static final long MIN_BYTES = 64 << 20;
+
+    /** What the JVM needs besides its heap: code, classes, threads, the garbage collector and network buffers. */
+    private static final long JVM_BYTES = 512 << 20;
 
     /** A memtable flush must fit into the disk reserve. */
     private static final long MAX_WRITE_BUFFER_BYTES = 256 << 20;
 
     public static StoreSizing ofThisMachine() {
-        var runtime = Runtime.getRuntime();
         var system = (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
-        return new StoreSizing(system.getTotalMemorySize(), HeapShare.heapBytes(), runtime.availableProcessors());
+        return new StoreSizing(system.getTotalMemorySize(), HeapShare.heapBytes());
     }
 
-    /** An eighth of the memory outside of the heap. The operating system caches compressed blocks in the rest. */
+    /**
+     * Half of the memory that the JVM leaves; the operating system caches compressed blocks in the rest. A small heap
+     * suggests that the node shares its machine, so the cache is larger than the heap only up to an eighth of the memory
+     * outside of the heap.
+     */
     public long blockCacheBytes() {
-        return Math.max(MIN_BYTES, (memoryBytes - heapBytes) / 8);
+        long outsideOfHeap = memoryBytes - heapBytes;
+        long share = Math.min((outsideOfHeap - JVM_BYTES) / 2, Math.max(heapBytes, outsideOfHeap / 8));
+        return Math.max(MIN_BYTES, share);
     }
 
     /** More than a quarter of the heap would stay unused, because a checkpoint flushes the store before that. */
@@ -36,10 +44,5 @@ public record StoreSizing(long memoryBytes, long heapBytes, int cores) {
     /** Most of the heap is for requests, entries and replies. */
     public long rowCacheBytes() {
         return HeapShare.ROW_CACHE.bytesOf(heapBytes);
-    }
-
-    /** The number of compactions that may run at the same time. */
-    int compactions() {
-        return Math.max(1, Math.min(4, cores / 4));
     }
 }

@@ -43,13 +43,15 @@ class BacklogTest {
 
     @Test
     void theStoreGrowsWithTheMachine() {
-        var container = new StoreSizing(GIB, GIB / 2, 2);
-        var server = new StoreSizing(72 * GIB, 8 * GIB, 32);
+        var container = new StoreSizing(GIB, GIB / 2);
+        var server = new StoreSizing(72 * GIB, 8 * GIB);
 
         assertThat(container.blockCacheBytes() + container.writeBufferBytes()).isEqualTo(128 * MIB);
-        assertThat(container.compactions()).isEqualTo(1);
         assertThat(server.blockCacheBytes()).isEqualTo(8 * GIB);
         assertThat(server.writeBufferBytes()).isEqualTo(256 * MIB);
-        assertThat(server.compactions()).isEqualTo(4);
+        assertThat(new StoreSizing(16 * GIB, 8 * GIB).blockCacheBytes()).isEqualTo(3840 * MIB);
+        assertThat(new StoreSizing(17 * GIB, GIB).blockCacheBytes())
+                .as("on a machine that it may share")
+                .isEqualTo(2 * GIB);
     }
 }

@@ -25,6 +25,8 @@ public enum Feature {
     FOLLOWING_STATE(2),
     /** {@code RedisQuery} in broadcasts, by which CLIENT LIST, PUBSUB CHANNELS, WAIT and others cover all nodes. */
     REDIS_QUERIES(2),
+    /** A scan may begin at a random key of a bucket, by which RANDOMKEY reaches every key of a large table. */
+    RANDOM_SEEK(2),
     /** A script's KEYS or SCAN in a sharded table is rejected if its pattern can match keys of other slots. */
     COMPLETE_SCRIPT_SCANS(2),
     /** The message by which a cluster invites its absent nodes, so that one with an empty disk rejoins it. */

@@ -10,13 +10,16 @@ import java.util.OptionalInt;
  * @param connections the maximum number of client connections
  * @param externalListener a second port, whose clients are told the external addresses while those of {@code port} are
  *     told the internal ones; absent: all clients are told the external addresses
+ * @param estimateDbsize whether DBSIZE replies with an estimate for a large table, instead of counting its keys
  */
-public record RedisSettings(boolean enabled, int port, int connections, OptionalInt externalListener) {
+public record RedisSettings(
+        boolean enabled, int port, int connections, OptionalInt externalListener, boolean estimateDbsize) {
     static RedisSettings read(ConfigSection section) {
         return new RedisSettings(
                 section.flag("enabled"),
                 section.integer("port", 0, 65_535),
                 section.integer("connections", 1, 1_000_000),
-                section.portUnless("off", "external-listener"));
+                section.portUnless("off", "external-listener"),
+                section.flag("estimate-dbsize"));
     }
 }

@@ -19,7 +19,7 @@ public final class Chunks {
     static final int BYTES = 8 << 10;
 
     /** A string up to this size is one row. Reading chunks takes a snapshot and a seek, which pays only above it. */
-    static final int MAX_UNCHUNKED = 16 << 10;
+    public static final int MAX_UNCHUNKED = 16 << 10;
 
     private Chunks() {}
 

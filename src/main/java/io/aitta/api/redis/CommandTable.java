@@ -59,7 +59,7 @@ final class CommandTable {
         add("script", -2, Right.READ, Keys.NONE, ScriptCommands::plan);
 
         // Scans.
-        addAlone("dbsize", 1, Right.READ, Keys.TABLE, new SizeCommand()::plan);
+        addAlone("dbsize", 1, Right.READ, Keys.TABLE, SizeCommand::dbsize);
         add("hscan", -3, Right.READ, Keys.ONE, HashScans::scan);
         addAlone("keys", 2, Right.READ, Keys.TABLE, ScanCommands::keys);
         addAlone("randomkey", 1, Right.READ, Keys.TABLE, ScanCommands::randomKey);

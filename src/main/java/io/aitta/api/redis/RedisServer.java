@@ -150,6 +150,7 @@ public final class RedisServer {
                 new KeyspaceNotifications(node, tasks, subscriptions),
                 new Tracking(node, tasks),
                 new Monitors(),
+                new SizeCommand(settings.estimateDbsize()),
                 new Statistics(node.metrics().replicas()));
         var sentinelServices = services.forSentinelPort();
         ClusterListener.start(services, sentinelServices.subscriptions(), tasks);

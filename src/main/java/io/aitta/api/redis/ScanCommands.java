@@ -5,6 +5,7 @@ import io.aitta.api.keys.ReadFreshness;
 import io.aitta.api.redis.Cursors.Position;
 import io.aitta.api.scan.SlotReader;
 import io.aitta.api.scan.TableScan;
+import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.ValueTypes;
@@ -32,8 +33,8 @@ final class ScanCommands {
     private static final int PAGE_BYTES = 512 << 10;
     /** The maximum number of pages that one SCAN reads. Its reply may therefore have a cursor but no keys. */
     private static final int MAX_PAGES = 64;
-    /** The minimum number of keys that RANDOMKEY chooses from, unless the table has fewer. */
-    private static final int RANDOM_ROWS = 256;
+    /** The number of keys that RANDOMKEY reads. In a table that has fewer, it chooses uniformly. */
+    private static final int RANDOM_ROWS = 128;
 
     private static final int KEY_OVERHEAD_BYTES = 56;
 
@@ -134,26 +135,22 @@ final class ScanCommands {
     static Plan randomKey(Request request) {
         var sample = new KeySample(request);
         return new Plan.Async(() -> repeatWhile(() -> !sample.isComplete, sample::readPage)
-                .thenApply(done -> sample.chosen == null ? Reply.NIL : Reply.bulk(sample.chosen)));
+                .thenCompose(done -> sample.choose())
+                .thenApply(key -> key == null ? Reply.NIL : Reply.bulk(key)));
     }
 
     /**
-     * Chooses a key by reservoir sampling, from whole buckets: from a random bucket on, wrapping around, until there
-     * are {@link #RANDOM_ROWS} candidates. A part of a bucket would not do, because a bucket is ordered by key, so its
-     * last keys would never be chosen.
+     * Chooses among the first {@link #RANDOM_ROWS} keys from a random bucket on, wrapping around. If the chosen key's
+     * bucket has further keys, the store seeks a random one of that bucket instead.
      */
     private static final class KeySample {
         private final Request request;
         private final long deadlineNanos;
         private final int firstBucket = ThreadLocalRandom.current().nextInt(KeyHash.BUCKETS);
+        private final List<ByteString> keys = new ArrayList<>();
         private TableScan walk;
         private boolean hasWrapped;
-        private int lastBucket = -1;
-        private long candidates;
         boolean isComplete;
-
-        /** Null while there is no candidate. */
-        ByteString chosen;
 
         KeySample(Request request) {
             this.request = request;
@@ -162,26 +159,43 @@ final class ScanCommands {
         }
 
         CompletionStage<Void> readPage() {
-            requireTime(deadlineNanos, "RANDOMKEY reads 1/256 of them; keep the candidates in a set, for SRANDMEMBER");
-            return read(request, walk, (int) Math.min(MAX_ROWS, RANDOM_ROWS + candidates))
-                    .thenAccept(this::add);
+            requireTime(deadlineNanos, "most of them have expired and are being removed; try again later");
+            return read(request, walk, RANDOM_ROWS - keys.size()).thenAccept(this::add);
         }
 
         private void add(List<Row> rows) {
             for (Row row : rows) {
-                int bucket = KeyHash.bucketOf(row.key().toByteArray());
-                if (hasWrapped && bucket >= firstBucket || bucket != lastBucket && candidates >= RANDOM_ROWS) {
+                if (hasWrapped && bucketOf(row.key()) >= firstBucket) {
                     isComplete = true;
                     return;
                 }
-                lastBucket = bucket;
-                chosen = ThreadLocalRandom.current().nextLong(++candidates) == 0 ? row.key() : chosen;
+                keys.add(row.key());
             }
+            isComplete = keys.size() >= RANDOM_ROWS || walk.hasEnded() && hasWrapped;
             if (walk.hasEnded()) {
-                isComplete = hasWrapped;
                 hasWrapped = true;
                 walk = candidates(request, Glob.ALL, Position.START);
             }
+        }
+
+        /** The result is null if the table is empty. */
+        CompletionStage<ByteString> choose() {
+            if (keys.isEmpty()) {
+                return CompletableFuture.completedFuture(null);
+            }
+            var chosen = keys.get(ThreadLocalRandom.current().nextInt(keys.size()));
+            int bucket = bucketOf(chosen);
+            boolean mayHaveMore = keys.size() >= RANDOM_ROWS && bucket == bucketOf(keys.get(keys.size() - 1));
+            int clusterVersion = request.services.node().topology().current().getClusterVersion();
+            return mayHaveMore && Feature.RANDOM_SEEK.isEnabledAt(clusterVersion)
+                    ? reader(request, request.client.readLevel)
+                            .randomKey(bucket, deadlineNanos)
+                            .thenApply(sought -> sought.orElse(chosen))
+                    : CompletableFuture.completedFuture(chosen);
+        }
+
+        private static int bucketOf(ByteString key) {
+            return KeyHash.bucketOf(key.toByteArray());
         }
     }
 

@@ -21,6 +21,7 @@ record Services(
         KeyspaceNotifications notifications,
         Tracking tracking,
         Monitors monitors,
+        SizeCommand size,
         Statistics statistics) {
     /** The services for the Sentinel port, whose subscribers get no messages of applications. */
     Services forSentinelPort() {
@@ -35,6 +36,7 @@ record Services(
                 notifications,
                 tracking,
                 new Monitors(),
+                size,
                 statistics);
     }
 

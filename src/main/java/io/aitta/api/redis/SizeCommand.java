@@ -1,9 +1,12 @@
 package io.aitta.api.redis;
 
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Chunks;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -12,13 +15,21 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * DBSIZE. A partition counts only its first keys by itself, so a larger table is scanned. Dashboards and health checks poll
  * this command, so a node runs one scan of a table at a time, and all callers that arrive meanwhile share the next one.
- * Thread-safe.
+ *
+ * <p>The store keeps no count, because every SET would then have to read whether its key exists. So a table that is too
+ * large to scan gets an error, unless the operator has chosen estimates. Thread-safe.
  */
 final class SizeCommand {
     /** More than a scan achieves. A table that it could not count within the deadline is not scanned at all. */
     private static final long MAX_KEYS_PER_SECOND = 1_000_000;
 
-    private static final String ADVICE = "DBSIZE counts them all; INFO keyspace has an estimate";
+    /** Likewise. A scan reads the values too, except for the chunks of a large string. */
+    private static final long MAX_BYTES_PER_SECOND = 1L << 30;
+
+    private static final String ADVICE = "DBSIZE counts them all. INFO keyspace has an estimate, and DBSIZE replies"
+            + " with that estimate if aitta.redis.estimate-dbsize is on";
+
+    private final boolean estimates;
 
     /**
      * The tables that are being scanned, by their first partition. The value is the result of the following scan, or null
@@ -26,19 +37,33 @@ final class SizeCommand {
      */
     private final Map<PartitionId, CompletableFuture<Long>> nextScans = new HashMap<>();
 
-    Plan plan(Request request) {
-        long maxKeys = MAX_KEYS_PER_SECOND * request.services.node().deadline().toMillis() / 1000;
+    /** @param estimates whether to reply with the estimate of a large table, instead of scanning it */
+    SizeCommand(boolean estimates) {
+        this.estimates = estimates;
+    }
+
+    static Plan dbsize(Request request) {
+        return request.services.size().plan(request);
+    }
+
+    private Plan plan(Request request) {
         var table = request.table().id(0);
         return new Plan.Async(() -> ScanCommands.count(request, ReadLevel.STRONG, request.services.deadline())
                 .thenCompose(total -> {
-                    if (total.exact()) {
+                    if (total.exact() || estimates) {
                         return CompletableFuture.completedFuture(total.keys());
-                    } else if (total.keys() > maxKeys) {
+                    } else if (isTooLargeToScan(total, request.services.node().deadline())) {
                         throw RedisException.limit("the table has about " + total.keys() + " keys: " + ADVICE);
                     }
                     return joinNextScan(table, request);
                 })
                 .thenApply(Reply::integer));
+    }
+
+    private static boolean isTooLargeToScan(Estimate total, Duration deadline) {
+        double seconds = deadline.toMillis() / 1e3;
+        long scannedBytes = Math.min(total.bytes(), total.keys() * Chunks.MAX_UNCHUNKED);
+        return total.keys() > MAX_KEYS_PER_SECOND * seconds || scannedBytes > MAX_BYTES_PER_SECOND * seconds;
     }
 
     /** A scan in progress does not serve a new caller, because it may miss that caller's latest writes. */

@@ -1,6 +1,7 @@
 package io.aitta.api.scan;
 
 import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
@@ -19,6 +20,7 @@ import io.aitta.proto.v1.Position;
 import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -129,6 +131,24 @@ public final class SlotReader {
                     return isServed(reply);
                 });
         return forEach(span.slots(), deadlineNanos, count).thenApply(done -> total.get());
+    }
+
+    /**
+     * A random key of a bucket. Empty if the bucket has none, or if the chosen key and those that follow it have expired.
+     * The caller must check that {@link io.aitta.common.Feature#RANDOM_SEEK} is enabled.
+     */
+    public CompletionStage<Optional<ByteString>> randomKey(int bucket, long deadlineNanos) {
+        var selection = Selection.fromRandomKeyOf(bucket);
+        var query = new ScanQuery(selection, null, null, 1, 1, true, "", false, false);
+        var found = new AtomicReference<ByteString>();
+        Attempt seek = share -> scan(share.partition, query, deadlineNanos).thenApply(page -> {
+            if (page != null) {
+                release(share.partition, page.snapshot());
+                page.rows().rows().forEach(row -> found.set(row.key()));
+            }
+            return page != null;
+        });
+        return walk(selection.slots(), deadlineNanos, seek).thenApply(done -> Optional.ofNullable(found.get()));
     }
 
     private static boolean isServed(BulkReply reply) {

@@ -152,12 +152,16 @@ final class RequestCodec {
         return Read.Selection.newBuilder()
                 .setSpan(encode(selection.span()))
                 .setSlots(SlotRanges.encode(selection.slots()))
-                .setOrdered(selection.ordered());
+                .setOrdered(selection.ordered())
+                .setFromRandomKey(selection.fromRandomKey());
     }
 
     private static Selection decode(Read.Selection selection) {
         return new Selection(
-                decode(selection.getSpan()), SlotRanges.decode(selection.getSlots()), selection.getOrdered());
+                decode(selection.getSpan()),
+                SlotRanges.decode(selection.getSlots()),
+                selection.getOrdered(),
+                selection.getFromRandomKey());
     }
 
     private static Read.Span.Builder encode(KeySpan span) {

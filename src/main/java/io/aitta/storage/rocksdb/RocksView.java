@@ -57,6 +57,10 @@ final class RocksView implements ReplicaStore.View {
             int maxBytes,
             boolean keysOnly,
             long nowMillis) {
+        if (selection.fromRandomKey()) {
+            var rest = guard.inside("seek a random key", () -> RandomSeek.resolve(snapshot, selection));
+            return scan(rest, after, wanted, maxRows, maxBytes, keysOnly, nowMillis);
+        }
         var scan = OrderedIndex.serves(applyState(), selection)
                 ? new BucketScan(
                         snapshot,

@@ -5,6 +5,7 @@ import io.aitta.kv.RowLayout;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import org.rocksdb.DirectSlice;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
@@ -122,6 +123,26 @@ final class RowSnapshot implements AutoCloseable {
         bound.put(0, RowKeys.row(applyState.getDataId(), RowLayout.end(lastBucket, lastType)));
         rows.seek(RowKeys.row(applyState.getDataId(), rowKey));
         key = null;
+    }
+
+    /** Moves to the last row before {@code rowKey}, which must exist. Call it only after a seek into that row's bucket. */
+    void seekBefore(byte[] rowKey) throws RocksDBException {
+        byte[] target = RowKeys.row(applyState.getDataId(), rowKey);
+        rows.seekForPrev(target);
+        if (isAtRow() && Arrays.equals(rows.key(), target)) {
+            rows.prev();
+        }
+        key = null;
+        if (!isAtRow()) {
+            throw new IllegalStateException("this snapshot of the store has no row before the given key");
+        }
+    }
+
+    /** The approximate size of the rows in {@code [from, to)}, as they are now and not as of this snapshot. */
+    long approximateBytes(byte[] from, byte[] to) throws RocksDBException {
+        int dataId = applyState.getDataId();
+        var range = new RowKeys.Range(RowKeys.row(dataId, from), RowKeys.row(dataId, to));
+        return Engine.withRanges(List.of(range), engine::approximateSizes)[0];
     }
 
     void next() {

@@ -8,6 +8,7 @@ import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.config.RedisSettings;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
@@ -19,6 +20,7 @@ import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
 import io.aitta.security.PortSecurity;
+import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -411,6 +413,30 @@ class RedisServerTest {
         }
     }
 
+    @Test
+    void dbsizeOfAHugeTableIsAnErrorUnlessTheOperatorHasChosenEstimates() throws Exception {
+        for (boolean estimates : List.of(false, true)) {
+            var settings = new RedisSettings(true, 0, 1, OptionalInt.empty(), estimates);
+            try (var node = new OpenRedisServer(
+                            FakeTopology.of(3, "default", 1), PortSecurity.NONE, settings, Duration.ofMinutes(2));
+                    var redis = node.client()) {
+                // Too many keys for a scan, and then too many bytes.
+                for (var size : List.of(
+                        new Estimate(1_000_000_000, 1L << 30, 0, 0, false),
+                        new Estimate(1_000_000, 4L << 30, 0, 0, false))) {
+                    node.partitions.scans.onCount = partition -> new CountReply.Counted(size, 7);
+                    if (estimates) {
+                        assertThat(redis.call("DBSIZE")).isEqualTo(size.keys());
+                    } else {
+                        assertThat(redis.call("DBSIZE"))
+                                .asString()
+                                .contains("has about " + size.keys() + " keys", "aitta.redis.estimate-dbsize");
+                    }
+                }
+            }
+        }
+    }
+
     /** The number of commands that the server has begun. */
     private long commands() {
         String info = (String) client.call("INFO", "stats");
@@ -513,7 +539,7 @@ class RedisServerTest {
         try (var free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             port = free.getLocalPort();
         }
-        var settings = new RedisSettings(true, 0, 10, OptionalInt.of(port));
+        var settings = new RedisSettings(true, 0, 10, OptionalInt.of(port), false);
         try (var node = new OpenRedisServer(
                         withExternalPorts(4, "n2"), PortSecurity.NONE, settings, Duration.ofMinutes(2));
                 var inside = node.client();

@@ -105,6 +105,7 @@ class RequestTransportTest {
                         true,
                         false),
                 new Query.Changes(Query.Changes.INDEX_ONLY, span, 6, true),
+                new ScanQuery(Selection.fromRandomKeyOf(7), null, null, 1, 1, true, "", false, false),
                 new Query.Count(Selection.of(span)),
                 new Query.Release("n1/3"))) {
             arrives(new Replica.Read(ReadLevel.STRONG, 0, 0, null, 1, 2, query));

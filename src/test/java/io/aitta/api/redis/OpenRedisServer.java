@@ -51,7 +51,11 @@ final class OpenRedisServer implements AutoCloseable {
     }
 
     OpenRedisServer(Topology first, PortSecurity protection, int connections, Duration authenticationTimeout) {
-        this(first, protection, new RedisSettings(true, 0, connections, OptionalInt.empty(), false), authenticationTimeout);
+        this(
+                first,
+                protection,
+                new RedisSettings(true, 0, connections, OptionalInt.empty(), false),
+                authenticationTimeout);
     }
 
     OpenRedisServer(Topology first, PortSecurity protection, RedisSettings settings, Duration authenticationTimeout) {

@@ -1,13 +1,19 @@
 package io.aitta.integrations.compare;
 
+import io.aitta.integrations.compare.LargeMeasurement.Load;
 import io.aitta.integrations.compare.Measurement.Result;
 import io.aitta.integrations.compare.Report.Column;
 import io.aitta.integrations.compare.Report.Section;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.ToDoubleFunction;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Draws a report as SVG: one node on the left, three on the right. The bars of a row share a linear scale from 0. */
+/**
+ * Draws a report as SVG: one node on the left, three on the right. The bars of a row share a linear scale from 0. The
+ * section on data larger than memory comes from another run, so either part can be replaced without the other's results.
+ */
 final class Chart {
     private static final int WIDTH = 800;
     private static final int MARGIN = 24;
@@ -40,19 +46,109 @@ final class Chart {
             %5$s</svg>
             """;
 
+    /** The section on data larger than memory. Its groups are its height and its elements. */
+    private static final Pattern LARGE_DATA =
+            Pattern.compile("<g id='large' data-height='(\\d+)'[^>]*>\n(.*?)</g>\n", Pattern.DOTALL);
+
+    private static final Pattern HEIGHT = Pattern.compile(" height=\"(\\d+)\" viewBox");
+
     private final StringBuilder body = new StringBuilder();
-    private final Report report;
     private int y = 36;
 
-    private Chart(Report report) {
-        this.report = report;
-    }
+    private Chart() {}
 
     static String svg(Report report) {
-        return new Chart(report).draw();
+        return new Chart().draw(report);
     }
 
-    private String draw() {
+    /** Adds the section on data larger than memory to a chart, or replaces that section. */
+    static String withLargeData(String chart, LargeReport report) {
+        var section = new Chart();
+        section.draw(report);
+        return withLargeData(chart, section.body.toString(), section.y + 20);
+    }
+
+    /** Copies the section on data larger than memory from an older chart, if that has one. */
+    static String withLargeDataOf(String chart, String older) {
+        var section = LARGE_DATA.matcher(older);
+        return section.find() ? withLargeData(chart, section.group(2), Integer.parseInt(section.group(1))) : chart;
+    }
+
+    private static String withLargeData(String chart, String elements, int sectionHeight) {
+        int oldHeight = firstNumber(HEIGHT, chart);
+        int top = oldHeight - firstNumber(LARGE_DATA, chart);
+        int height = top + sectionHeight;
+        String section = Report.format(
+                "<g id='large' data-height='%d' transform='translate(0 %d)'>\n%s</g>\n", sectionHeight, top, elements);
+        return LARGE_DATA
+                .matcher(chart)
+                .replaceAll("")
+                .replace(size(oldHeight), size(height))
+                .replace("height=\"" + (oldHeight - 1) + "\" rx", "height=\"" + (height - 1) + "\" rx")
+                .replace("</svg>", section + "</svg>");
+    }
+
+    /** 0 if the pattern is not found. */
+    private static int firstNumber(Pattern pattern, String chart) {
+        var found = pattern.matcher(chart);
+        return found.find() ? Integer.parseInt(found.group(1)) : 0;
+    }
+
+    private static String size(int height) {
+        return Report.format("height=\"%2$d\" viewBox=\"0 0 %1$d %2$d\"", WIDTH, height);
+    }
+
+    private void draw(LargeReport report) {
+        y = 16;
+        text("strong", MARGIN, y, "Larger than memory");
+        text("strong", ONE_NODE_LEFT, y, "one node, per second");
+        text("strong", THREE_NODES_LEFT, y, "cost; shorter is better");
+        y += 8;
+        row(
+                report,
+                "loading",
+                new Figure(LargeMeasurement::loadMegabytesPerSecond, " MB"),
+                new Figure(measured -> measured.storeBytes() / 1e6, " MB on disk"));
+        for (Load load : Load.values()) {
+            row(
+                    report,
+                    load.label,
+                    new Figure(measured -> measured.results().get(load).perSecond(), ""),
+                    new Figure(measured -> measured.results().get(load).p99Micros() / 1e3, " ms, p99"));
+        }
+        notes(report.notes());
+    }
+
+    private record Figure(ToDoubleFunction<LargeMeasurement> value, String unit) {}
+
+    private void row(LargeReport report, String label, Figure rate, Figure cost) {
+        int rowHeight = LargeReport.SYSTEMS.size() * BAR_PITCH + 2 * ROW_PADDING;
+        add("<line class='grid' x1='%d' y1='%d' x2='%d' y2='%d'/>", MARGIN, y, WIDTH - MARGIN, y);
+        text("label", MARGIN, y + rowHeight / 2 + 4, label);
+        bars(report, rate, ONE_NODE_LEFT, LONGEST_BAR);
+        bars(report, cost, THREE_NODES_LEFT, LONGEST_BAR * 3 / 4);
+        y += rowHeight;
+    }
+
+    private void bars(LargeReport report, Figure figure, int left, int longest) {
+        double largest = report.measurements().values().stream()
+                .mapToDouble(figure.value)
+                .max()
+                .orElse(1);
+        int top = y + ROW_PADDING;
+        for (Contender system : LargeReport.SYSTEMS) {
+            if (report.of(system).isPresent()) {
+                double value = figure.value.applyAsDouble(report.of(system).orElseThrow());
+                long width = Math.max(1, Math.round(longest * value / largest));
+                String number = value < 10 ? Report.format("%.1f", value) : Measurement.rounded(value);
+                bar(new Column("", system, 1), left, top + 1, width);
+                text("note rate", left + width + 5, top + BAR_PITCH - 2, number + figure.unit);
+            }
+            top += BAR_PITCH;
+        }
+    }
+
+    private String draw(Report report) {
         text("title", MARGIN, y, "Operations per second");
         legend();
         y += 20;
@@ -61,14 +157,18 @@ final class Chart {
                 MARGIN,
                 y,
                 "Longer is faster; each row has its own scale. Writes are fsynced: with three nodes on two, but in Kvrocks on one.");
-        Report.SECTIONS.forEach(this::section);
+        Report.SECTIONS.forEach(section -> section(report, section));
+        notes(report.notes());
+        int height = y + 20;
+        return Report.format(DOCUMENT, WIDTH, height, WIDTH - 1, height - 1, body);
+    }
+
+    private void notes(List<String> lines) {
         y += 8;
-        for (String line : report.notes()) {
+        for (String line : lines) {
             y += 16;
             text("note", MARGIN, y, line);
         }
-        int height = y + 20;
-        return Report.format(DOCUMENT, WIDTH, height, WIDTH - 1, height - 1, body);
     }
 
     private void legend() {
@@ -83,7 +183,7 @@ final class Chart {
         }
     }
 
-    private void section(Section section) {
+    private void section(Report report, Section section) {
         y += 28;
         text("strong", MARGIN, y, section.title());
         text("strong", ONE_NODE_LEFT, y, "one node");
@@ -98,13 +198,13 @@ final class Chart {
                     .orElse(1);
             add("<line class='grid' x1='%d' y1='%d' x2='%d' y2='%d'/>", MARGIN, y, WIDTH - MARGIN, y);
             text("label", MARGIN, y + rowHeight / 2 + 4, scenario.label);
-            bars(section.oneNode(), scenario, ONE_NODE_LEFT, rowHeight, fastest);
-            bars(section.threeNodes(), scenario, THREE_NODES_LEFT, rowHeight, fastest);
+            bars(report, section.oneNode(), scenario, ONE_NODE_LEFT, rowHeight, fastest);
+            bars(report, section.threeNodes(), scenario, THREE_NODES_LEFT, rowHeight, fastest);
             y += rowHeight;
         }
     }
 
-    private void bars(List<Column> columns, Scenario scenario, int left, int rowHeight, double fastest) {
+    private void bars(Report report, List<Column> columns, Scenario scenario, int left, int rowHeight, double fastest) {
         List<Column> measured = columns.stream()
                 .filter(column -> report.result(column, scenario).isPresent())
                 .toList();

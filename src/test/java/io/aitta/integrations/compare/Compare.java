@@ -22,6 +22,7 @@ import picocli.CommandLine.Option;
 /** The program behind {@code deploy/compare}: a {@link Trial} of each {@link Contender}, and then a {@link Report}. */
 @Command(
         name = "deploy/compare",
+        subcommands = {LargeCompare.class, RecoveryTrial.class},
         sortOptions = false,
         usageHelpWidth = 100,
         description = {
@@ -37,8 +38,8 @@ import picocli.CommandLine.Option;
             "%nExit code: 0 on success, 1 if a system failed, 2 for a wrong option."
         })
 public final class Compare implements Callable<Integer> {
-    private static final Path HOME =
-            Path.of(System.getProperty("compare.home", "")).toAbsolutePath();
+    static final Path HOME = Path.of(System.getProperty("compare.home", "")).toAbsolutePath();
+    static final String CHART = "docs/images/benchmark.svg";
 
     @Option(
             names = "--only",
@@ -105,7 +106,7 @@ public final class Compare implements Callable<Integer> {
                 .execute(arguments));
     }
 
-    private static String describe(Throwable failure) {
+    static String describe(Throwable failure) {
         boolean isExplained = failure instanceof CommandException || failure instanceof IllegalStateException;
         return isExplained ? failure.getMessage() : failure.toString();
     }
@@ -186,7 +187,8 @@ public final class Compare implements Callable<Integer> {
         if (updatesDocs) {
             Path page = HOME.resolve("docs/PERFORMANCE.md");
             Files.writeString(page, report.insertedInto(Files.readString(page)));
-            Files.writeString(HOME.resolve("docs/images/benchmark.svg"), chart);
+            Path published = HOME.resolve(CHART);
+            Files.writeString(published, Chart.withLargeDataOf(chart, Files.readString(published)));
             System.err.println("updated docs/PERFORMANCE.md and its chart; check the figures that README.md quotes");
         }
     }

@@ -97,7 +97,7 @@ record Deployment(String name, String settings, Stores stores) {
         });
     }
 
-    private static String version(String program) throws IOException {
+    static String version(String program) throws IOException {
         try (var printed = new ProcessBuilder(program, "--version").start().getInputStream()) {
             var version = Pattern.compile("\\d+(\\.\\d+)+|\\d+(?= )")
                     .matcher(new String(printed.readAllBytes(), StandardCharsets.UTF_8));

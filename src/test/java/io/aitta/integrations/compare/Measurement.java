@@ -27,7 +27,7 @@ record Measurement(
         List<Double> rounds,
         boolean level,
         Map<Integer, Map<Scenario, Result>> results) {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    static final ObjectMapper JSON = new ObjectMapper();
 
     /** @param perSecond successful operations, above 0 */
     record Result(double perSecond, long p50Micros, long p99Micros) {
@@ -48,10 +48,14 @@ record Measurement(
         return JSON.readValue(file.toFile(), Measurement.class);
     }
 
-    /** An interrupted run leaves the whole file or none. */
     void write(Path file) throws IOException {
+        save(this, file);
+    }
+
+    /** An interrupted run leaves the whole file or none. */
+    static void save(Record result, Path file) throws IOException {
         Path partial = file.resolveSibling(file.getFileName() + ".tmp");
-        JSON.writerWithDefaultPrettyPrinter().writeValue(partial.toFile(), this);
+        JSON.writerWithDefaultPrettyPrinter().writeValue(partial.toFile(), result);
         Files.move(partial, file, StandardCopyOption.ATOMIC_MOVE);
     }
 }

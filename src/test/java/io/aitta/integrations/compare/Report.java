@@ -17,7 +17,7 @@ record Report(Map<Contender, Measurement> measurements) {
     static final String BEGIN = "<!-- Start of what deploy/compare --update-docs writes. -->\n";
     static final String END = "<!-- End of what deploy/compare --update-docs writes. -->\n";
 
-    private static final String NOTHING = "–";
+    static final String NOTHING = "–";
 
     private static final Column ONE = new Column("Aitta", Contender.AITTA_1, 1);
     private static final Column THREE = new Column("Aitta", Contender.AITTA_3, 1);
@@ -74,7 +74,7 @@ record Report(Map<Contender, Measurement> measurements) {
         return notes;
     }
 
-    private static void addList(List<String> notes, String prefix, Stream<?> items) {
+    static void addList(List<String> notes, String prefix, Stream<?> items) {
         List<String> distinct = items.map(Object::toString).distinct().toList();
         if (!distinct.isEmpty()) {
             notes.add(prefix + String.join(", ", distinct) + ".");
@@ -100,12 +100,22 @@ record Report(Map<Contender, Measurement> measurements) {
 
     /** Replaces what is between {@link #BEGIN} and {@link #END}. */
     String insertedInto(String page) {
-        int begin = page.indexOf(BEGIN);
-        int end = page.indexOf(END);
+        return inserted(BEGIN, END, markdown(), page);
+    }
+
+    /** Replaces the part of a page that belongs to a subcommand. */
+    static String inserted(String subcommand, String markdown, String page) {
+        String command = "compare " + subcommand;
+        return inserted(BEGIN.replace("compare", command), END.replace("compare", command), markdown, page);
+    }
+
+    private static String inserted(String firstLine, String lastLine, String markdown, String page) {
+        int begin = page.indexOf(firstLine);
+        int end = page.indexOf(lastLine);
         if (begin < 0 || end < begin) {
-            throw new IllegalStateException("the page must have these two lines:\n" + BEGIN + END);
+            throw new IllegalStateException("the page must have these two lines:\n" + firstLine + lastLine);
         }
-        return page.substring(0, begin) + BEGIN + "\n" + markdown() + "\n" + page.substring(end);
+        return page.substring(0, begin) + firstLine + "\n" + markdown + "\n" + page.substring(end);
     }
 
     private void table(StringBuilder text, List<Scenario> scenarios, List<Column> columns) {
@@ -174,18 +184,18 @@ record Report(Map<Contender, Measurement> measurements) {
                 .flatMap(result -> result(baseline, scenario).map(base -> result.perSecond() / base.perSecond()));
     }
 
-    private static String times(Optional<Double> ratio) {
+    static String times(Optional<Double> ratio) {
         return ratio.map(value -> "**" + new BigDecimal(value, new MathContext(2)).toPlainString() + "×**")
                 .orElse(NOTHING);
     }
 
-    private static void header(StringBuilder text, List<String> titles) {
+    static void header(StringBuilder text, List<String> titles) {
         row(text, titles);
         text.append("| --- ");
         row(text, Collections.nCopies(titles.size() - 1, "---:"));
     }
 
-    private static void row(StringBuilder text, List<String> cells) {
+    static void row(StringBuilder text, List<String> cells) {
         text.append("| ").append(String.join(" | ", cells)).append(" |\n");
     }
 

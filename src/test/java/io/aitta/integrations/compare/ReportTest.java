@@ -3,11 +3,13 @@ package io.aitta.integrations.compare;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.Maps;
 import io.aitta.integrations.compare.Measurement.Result;
 import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import javax.xml.xpath.XPathFactory;
@@ -92,9 +94,63 @@ class ReportTest {
         assertThat(Measurement.read(directory.resolve("aitta-1.json"))).isEqualTo(measurement);
     }
 
+    @Test
+    void theSectionOnLargeDataAndTheOtherRowsAreReplacedIndependently() throws Exception {
+        String chart = Chart.svg(REPORT);
+        String extended = Chart.withLargeData(chart, large(30_000, true));
+        assertThat(extended.lines().filter(line -> line.contains("'")))
+                .containsAll(chart.lines().filter(line -> line.contains("'")).toList());
+        assertThat(in(extended, "//*[@id='large']/*[@class='aitta'][3]/@width")).isEqualTo("220");
+        assertThat(in(extended, "//*[@id='large']/*[@class='kvrocks'][3]/@width"))
+                .isEqualTo("110");
+        assertThat(in(extended, "/*/@height - //*[@id='large']/@data-height")).isEqualTo(inChart("/*/@height"));
+        assertThat(in(extended, "/*/@height - //*[@class='panel']/@height")).isEqualTo("1");
+
+        String earlier = Chart.withLargeData(chart, large(1_000, false));
+        assertThat(Chart.withLargeData(earlier, large(30_000, true))).isEqualTo(extended);
+        assertThat(Chart.withLargeDataOf(chart, extended)).isEqualTo(extended);
+    }
+
+    @Test
+    void theReportOnLargeDataNamesASystemThatWasNotFullyLoaded(@TempDir Path directory) throws Exception {
+        assertThat(large(30_000, true).markdown())
+                .contains("| GET, uniform | 30,000 (0.4, 3.0) | 15,000 (0.4, 3.0) | **2×** |")
+                .doesNotContain("NOT COMPARABLE");
+        LargeReport cutShort = large(30_000, false);
+        assertThat(cutShort.markdown()).contains("NOT COMPARABLE", "Aitta has 1.0 GiB");
+
+        LargeMeasurement measurement = cutShort.measurements().get(Contender.AITTA_1);
+        measurement.write(directory.resolve("large.json"));
+        assertThat(LargeMeasurement.read(directory.resolve("large.json"))).isEqualTo(measurement);
+    }
+
+    @Test
+    void theDocsHaveAPlaceForTheResultsOfEachSubcommand() throws Exception {
+        assertThat(Report.inserted("large", "| new |", Files.readString(Path.of("docs/PERFORMANCE.md"))))
+                .containsOnlyOnce("| new |");
+        assertThat(Report.inserted("recovery", "| new |", Files.readString(Path.of("docs/DEPLOYMENT.md"))))
+                .containsOnlyOnce("| new |");
+    }
+
+    private static LargeReport large(double aittaPerSecond, boolean complete) {
+        return new LargeReport(new EnumMap<>(Map.of(
+                Contender.AITTA_1, large("Aitta", aittaPerSecond, complete),
+                Contender.KVROCKS_1, large("Kvrocks", 15_000, true))));
+    }
+
+    private static LargeMeasurement large(String name, double perSecond, boolean complete) {
+        var loads = EnumSet.allOf(LargeMeasurement.Load.class);
+        var results = Maps.toMap(loads, load -> new Result(perSecond, 400, 3_000));
+        var diskBytes = Maps.toMap(loads, load -> 4_096L);
+        return new LargeMeasurement(
+                name, "synced", List.of("2 cores"), 1 << 30, complete, 10, 2, true, 1 << 29, 0, results, diskBytes);
+    }
+
     private static String inChart(String path) throws Exception {
-        return XPathFactory.newInstance()
-                .newXPath()
-                .evaluate(path, new InputSource(new StringReader(Chart.svg(REPORT))));
+        return in(Chart.svg(REPORT), path);
+    }
+
+    private static String in(String chart, String path) throws Exception {
+        return XPathFactory.newInstance().newXPath().evaluate(path, new InputSource(new StringReader(chart)));
     }
 }

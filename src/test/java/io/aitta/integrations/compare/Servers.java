@@ -1,5 +1,6 @@
 package io.aitta.integrations.compare;
 
+import com.google.common.collect.Iterables;
 import io.aitta.Await;
 import io.aitta.cli.QuickstartPorts;
 import io.aitta.cli.node.LocalCluster;
@@ -47,6 +48,7 @@ final class Servers implements AutoCloseable {
     private final Thread hook = new Thread(this::stop);
     private final Path data;
     private final Path log;
+    private List<String> commandPrefix = List.of();
 
     /** @param log receives the output of the processes, and is kept */
     Servers(int nodes, Path dataParent, Path log) throws IOException {
@@ -59,6 +61,25 @@ final class Servers implements AutoCloseable {
 
     int nodes() {
         return nodes;
+    }
+
+    /** Servers that start from now on run as the arguments of this command. */
+    void prefixCommandsWith(List<String> words) {
+        commandPrefix = words;
+    }
+
+    /** The data directory of a node of Aitta, Redis or Kvrocks. */
+    Path directory(int node) {
+        return data.resolve("n" + node);
+    }
+
+    /** A path that is deleted with the servers' data. */
+    Path scratch(String name) {
+        return data.resolve(name);
+    }
+
+    synchronized Process onlyProcess() {
+        return Iterables.getOnlyElement(processes);
     }
 
     /** Returns the port of the leader, because Aitta's client also sends its requests to the primary. */
@@ -101,7 +122,11 @@ final class Servers implements AutoCloseable {
 
     /** Returns the port of the primary. */
     int startKvrocks() throws IOException {
-        var settings = new ArrayList<>(KVROCKS_SETTINGS);
+        return startKvrocks(KVROCKS_SETTINGS);
+    }
+
+    int startKvrocks(List<String> chosenSettings) throws IOException {
+        var settings = new ArrayList<>(chosenSettings);
         settings.add("log-dir stdout");
         return startWithReplicas(settings, "kvrocks", "-c");
     }
@@ -112,7 +137,7 @@ final class Servers implements AutoCloseable {
             var lines = new ArrayList<>(settings);
             lines.add("bind " + HOST);
             lines.add("port " + port(node));
-            lines.add("dir " + Files.createDirectory(data.resolve("n" + node)).getFileName());
+            lines.add("dir " + Files.createDirectory(directory(node)).getFileName());
             if (node > 0) {
                 lines.add("slaveof " + HOST + " " + port(0));
             }
@@ -135,26 +160,35 @@ final class Servers implements AutoCloseable {
 
     /** Runs {@code aitta serve} for each node, and returns the first one's gRPC port. */
     int startAitta(Path launcher, Path jdk, String javaOptions) throws IOException {
-        String seeds = IntStream.range(0, nodes)
-                .mapToObj(node -> HOST + ":" + port(node, "cluster"))
-                .collect(Collectors.joining(","));
         for (int node = 0; node < nodes; node++) {
-            var builder = new ProcessBuilder(
-                    launcher.toString(),
-                    "serve",
-                    "--node-id=n" + node,
-                    "--data-dir=" + data.resolve("n" + node),
-                    "--host=" + HOST,
-                    "--seeds=" + seeds);
-            for (String use : PORTS) {
-                builder.command().add("--" + use + "-port=" + port(node, use));
-            }
-            builder.environment().put("JAVA_HOME", jdk.toString());
-            builder.environment().put("AITTA_JAVA_OPTS", javaOptions);
-            start(builder);
+            start(aittaCommand(node, nodes, launcher, jdk, javaOptions));
         }
-        await("Aitta is ready", () -> IntStream.range(0, nodes).allMatch(this::isAittaReady));
+        IntStream.range(0, nodes).forEach(this::awaitAitta);
         return basePort;
+    }
+
+    /** @param initialNodes the number of nodes that bootstrap the cluster; later ones join it */
+    ProcessBuilder aittaCommand(int node, int initialNodes, Path launcher, Path jdk, String javaOptions) {
+        String seeds = IntStream.range(0, initialNodes)
+                .mapToObj(seed -> HOST + ":" + port(seed, "cluster"))
+                .collect(Collectors.joining(","));
+        var builder = new ProcessBuilder(
+                launcher.toString(),
+                "serve",
+                "--node-id=n" + node,
+                "--data-dir=" + directory(node),
+                "--host=" + HOST,
+                "--seeds=" + seeds);
+        for (String use : PORTS) {
+            builder.command().add("--" + use + "-port=" + port(node, use));
+        }
+        builder.environment().put("JAVA_HOME", jdk.toString());
+        builder.environment().put("AITTA_JAVA_OPTS", javaOptions);
+        return builder;
+    }
+
+    void awaitAitta(int node) {
+        await("Aitta's node n" + node + " is ready", () -> isAittaReady(node));
     }
 
     private boolean isAittaReady(int node) {
@@ -183,7 +217,8 @@ final class Servers implements AutoCloseable {
         }
     }
 
-    private int port(int node, String use) {
+    /** @param use one of {@link #PORTS} */
+    int port(int node, String use) {
         return port(node) + PORTS.indexOf(use);
     }
 
@@ -192,11 +227,23 @@ final class Servers implements AutoCloseable {
     }
 
     /** Fails after {@link #stop}, which deletes the working directory. */
-    private synchronized void start(ProcessBuilder process) throws IOException {
-        processes.add(process.directory(data.toFile())
+    synchronized Process start(ProcessBuilder process) throws IOException {
+        process.command().addAll(0, commandPrefix);
+        Process started = process.directory(data.toFile())
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
-                .start());
+                .start();
+        processes.add(started);
+        return started;
+    }
+
+    /** Sends SIGTERM, and waits until the process has exited. */
+    void terminate(Process process) {
+        process.destroy();
+        Await.until("a server exits; see " + log, START_TIMEOUT, () -> !process.isAlive());
+        synchronized (this) {
+            processes.remove(process);
+        }
     }
 
     private void await(String what, BooleanSupplier condition) {

@@ -171,6 +171,18 @@ final class NodeMeters {
                 "aitta.snapshots.in.progress",
                 "Snapshots that replicas of this node are fetching",
                 LocalReplica::isReceivingSnapshot);
+        recoveryQueue(replicas, "election", LocalReplicas::queuedElections);
+        recoveryQueue(replicas, "replay", LocalReplicas::queuedReplays);
+    }
+
+    private void recoveryQueue(LocalReplicas replicas, String work, ToDoubleFunction<LocalReplicas> length) {
+        gauge(
+                "aitta.recovery.queue",
+                "Replicas of this node that wait for their turn, by the work that they wait to do",
+                replicas,
+                length,
+                "work",
+                work);
     }
 
     private static Predicate<LocalReplica> is(Predicate<Status> wanted) {

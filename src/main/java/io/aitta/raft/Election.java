@@ -10,6 +10,16 @@ import java.util.Set;
 /**
  * A replica's part in elections: for whom it votes, when it stands, and how it counts votes. {@link RaftNode} has the role,
  * and the diagram of its transitions. The state of this class is lost in a crash.
+ *
+ * <p>Slowness alone does not make an election fail. A failed election costs each voter an fsync and more messages, so on
+ * an overloaded node every failure would cause the next. Two rules prevent this:
+ *
+ * <ul>
+ *   <li>When votes are late, the candidate requests them again in the same term. Only a rejection or a change in the
+ *       reachability of a voter makes it start over.
+ *   <li>Two replicas do not grant each other's pre-votes ({@link #goesFirst}). Otherwise both would become candidates
+ *       and split the vote whenever a message takes longer than {@link RaftConfig#staggerNanos}.
+ * </ul>
  */
 final class Election {
     private static final long NEVER = RaftNode.NEVER;
@@ -29,14 +39,24 @@ final class Election {
     /** Until this time, pre-votes are repeated quickly, because the other voters are only just starting. */
     private long eagerUntil = Long.MIN_VALUE;
 
-    private int failedElections;
+    /** How often this replica has sent pre-votes, or repeated its vote request, since the group last had a primary. */
+    private int attempts;
+
     private final Set<NodeId> votes = new HashSet<>();
     /** The newest committed entry that another voter has reported in its response to a pre-vote. */
     private Term reportedCommitTerm = Term.ZERO;
 
     private LogIndex reportedCommitIndex = LogIndex.ZERO;
-    /** Reachable voters that have not responded to the pre-vote yet. */
+    /**
+     * For a pre-candidate, the reachable voters that have not responded yet. For a candidate, the voters on which it
+     * counts: those that have granted its pre-vote, or all voters in a primary transfer.
+     */
     private final Set<NodeId> awaitedVoters = new HashSet<>();
+
+    /** The request that a candidate repeats at each timeout; null if the next timeout starts a pre-vote instead. */
+    private PeerMessage.RequestVote voteRequest;
+    /** When this replica cast the vote that is being persisted; NEVER if there is none. */
+    private long votedAt = NEVER;
 
     Election(RaftNode raft, Jitter jitter) {
         this.raft = raft;
@@ -75,9 +95,30 @@ final class Election {
                 && rules.mayLead(preVote.term(), preVote.lastTerm())
                 && !rules.promiseBinds(promiseUntil, now)
                 && rules.isUpToDate(preVote.lastTerm(), preVote.lastIndex(), state.log());
+        if (granted && goesFirst(from, preVote)) {
+            granted = false;
+            if (awaitedVoters.contains(from)) {
+                // The rival may have started after this replica's pre-vote was sent.
+                ready.early().add(new Ready.Outgoing(from, ownPreVote()));
+            }
+        }
         var reply =
                 new PeerMessage.PreVoteReply(state.term(), granted, state.log().termAt(raft.commit()), raft.commit());
         ready.sendLate(from, reply);
+    }
+
+    /**
+     * Whether this pre-candidate stands instead of a rival with the same log: it is about to become a candidate, or
+     * their pre-votes have crossed and it is the preferred voter. A replica that cannot be elected does not block the
+     * rival for long, because the rival's response ends the second condition.
+     */
+    private boolean goesFirst(NodeId rival, PeerMessage.PreVote preVote) {
+        var voters = state.membership().voters();
+        return raft.role() == Status.Role.PRE_CANDIDATE
+                && electionAt != NEVER
+                && preVote.equals(ownPreVote())
+                && (mayStartElection()
+                        || awaitedVoters.contains(rival) && voters.indexOf(self) < voters.indexOf(rival));
     }
 
     void onRequestVote(NodeId from, PeerMessage.RequestVote request, Ready ready, long now) {
@@ -92,9 +133,10 @@ final class Election {
         boolean granted = (newTerm || rules.voteIsFree(state.votedFor(), from))
                 && rules.mayLead(request.term(), request.lastTerm())
                 && rules.isUpToDate(request.lastTerm(), request.lastIndex(), state.log());
-        if (newTerm || granted) {
-            var vote = granted ? Optional.of(from) : newTerm ? Optional.<NodeId>empty() : state.votedFor();
+        var vote = granted ? Optional.of(from) : newTerm ? Optional.<NodeId>empty() : state.votedFor();
+        if (newTerm || !vote.equals(state.votedFor())) {
             ready.events().add(raft.ballot(request.term(), vote));
+            votedAt = granted ? now : NEVER;
         }
         if (newTerm) {
             raft.becomeFollower(Optional.empty());
@@ -177,19 +219,59 @@ final class Election {
     /** Ends the candidacy, if there is one, and cancels the next. */
     void cancel() {
         votes.clear();
+        voteRequest = null;
         electionAt = NEVER;
+    }
+
+    /** A vote is sent only when it is durable, so the duration of this replica's fsync does not count as waiting. */
+    void onDurable(long now) {
+        if (votedAt != NEVER && electionAt != NEVER) {
+            electionAt += now - votedAt;
+        }
+        votedAt = NEVER;
+    }
+
+    /**
+     * A node has become reachable or unreachable. A voter may come back with a disk that was restored to an earlier
+     * state, which only a pre-vote can detect.
+     */
+    void onReachabilityChanged(NodeId node) {
+        if (state.membership().isVoter(node)) {
+            voteRequest = null;
+        }
+    }
+
+    /** Whether responses to a pre-vote or a vote request are outstanding, and will decide how this replica continues. */
+    boolean awaitsVotes() {
+        boolean awaitsPreVotes = raft.role() == Status.Role.PRE_CANDIDATE && !awaitedVoters.isEmpty() && !hasMajority();
+        return electionAt != NEVER && (awaitsPreVotes || voteRequest != null);
+    }
+
+    /** See {@link RaftNode#electionAttempts}. */
+    int attempts() {
+        return attempts;
     }
 
     /** The group has a primary again, so the next election starts without a backoff. */
     void resetBackoff() {
-        failedElections = 0;
+        attempts = 0;
+    }
+
+    /** Counts an attempt, and schedules the next one with exponential backoff. */
+    private void backOff(long now) {
+        startTimeout(new Backoff(config.electionRetryNanos(), 8 * config.electionRetryNanos()).delay(attempts++), now);
+    }
+
+    /** Schedules the next attempt after between one and two times {@code nanos}. */
+    private void startTimeout(long nanos, long now) {
+        electionAt = now + nanos + jitter.below(nanos);
     }
 
     // ---- as a candidate -----------------------------------------------------------------------------------------
 
-    /** Starts the election if it is due. Not for a primary. */
-    void wakeUp(Ready ready, long now) {
-        if (now >= electionAt) {
+    /** Starts or repeats the election if it is scheduled for {@code due} or earlier. Not for a primary. */
+    void wakeUp(long due, Ready ready, long now) {
+        if (due >= electionAt) {
             var membership = state.membership();
             if (raft.isPrimaryReachable()
                     || !membership.isVoter(self)
@@ -200,8 +282,10 @@ final class Election {
                 electionAt = promiseUntil;
             } else if (raft.role() == Status.Role.PRE_CANDIDATE && mayStartElection()) {
                 // The other voters had enough time to respond.
-                electionAt = now + config.electionRetryNanos() + jitter.below(config.electionRetryNanos());
-                startElection(false, ready);
+                startElection(false, ready, now);
+            } else if (voteRequest != null) {
+                backOff(now);
+                requestVotes(voteRequest, ready.early());
             } else {
                 startPreVote(ready, now);
             }
@@ -212,10 +296,11 @@ final class Election {
         raft.becomePreCandidate();
         votes.clear();
         votes.add(self);
-        long pause = now < eagerUntil
-                ? config.commitNoticeNanos() / 4 + 1
-                : new Backoff(config.electionRetryNanos(), 8 * config.electionRetryNanos()).delay(failedElections++);
-        electionAt = now + pause + jitter.below(pause);
+        if (now < eagerUntil) {
+            startTimeout(config.commitNoticeNanos() / 4 + 1, now);
+        } else {
+            backOff(now);
+        }
         var membership = state.membership();
         if (rules.quorum(membership) == 1 && mayStartElection()) {
             winAlone(ready, now);
@@ -225,8 +310,12 @@ final class Election {
         membership.voters().stream()
                 .filter(voter -> !voter.equals(self) && !raft.unreachable.contains(voter))
                 .forEach(awaitedVoters::add);
-        var log = state.log();
-        sendToVoters(new PeerMessage.PreVote(state.term(), log.lastIndex(), log.lastTerm()), ready.early());
+        requestVotes(ownPreVote(), ready.early());
+    }
+
+    private PeerMessage.PreVote ownPreVote() {
+        return new PeerMessage.PreVote(
+                state.term(), state.log().lastIndex(), state.log().lastTerm());
     }
 
     void onPreVoteReply(NodeId from, PeerMessage.PreVoteReply reply, Ready ready, long now) {
@@ -242,11 +331,8 @@ final class Election {
         // created.
         boolean isNew = state.log().lastIndex().equals(LogIndex.ZERO) || now < eagerUntil;
         if (mayStartElection() && (awaitedVoters.isEmpty() || isNew)) {
-            if (now < eagerUntil) {
-                eagerUntil = now;
-                electionAt = now + config.electionRetryNanos();
-            }
-            startElection(false, ready);
+            eagerUntil = Long.MIN_VALUE;
+            startElection(false, ready, now);
         }
     }
 
@@ -266,29 +352,34 @@ final class Election {
         boolean isAble = state.membership().isVoter(self) && state.voteLost().isEmpty();
         if (fromPrimary && isAble && raft.role() == Status.Role.FOLLOWER) {
             releasePromise();
-            electionAt = now + config.electionRetryNanos() + jitter.below(config.electionRetryNanos());
-            startElection(true, ready);
+            startElection(true, ready, now);
         }
     }
 
-    private void startElection(boolean transfer, Ready ready) {
+    private void startElection(boolean transfer, Ready ready, long now) {
         raft.becomeCandidate();
+        awaitedVoters.clear();
+        awaitedVoters.addAll(transfer ? state.membership().voters() : votes);
         votes.clear();
         votes.add(self);
         var term = state.term().next();
         var log = state.log();
         ready.events().add(raft.ballot(term, Optional.of(self)));
+        votedAt = now;
+        startTimeout(config.electionRetryNanos(), now);
+        voteRequest = new PeerMessage.RequestVote(term, log.lastIndex(), log.lastTerm(), transfer);
         // Request votes only after our own vote is durable.
-        sendToVoters(new PeerMessage.RequestVote(term, log.lastIndex(), log.lastTerm(), transfer), ready.late());
+        requestVotes(voteRequest, ready.late());
     }
 
     void onVoteReply(NodeId from, PeerMessage.VoteReply reply, Ready ready, long now) {
-        if (raft.enterIfNewer(reply.term(), ready, now)) {
+        if (raft.enterIfNewer(reply.term(), ready, now) || raft.role() != Status.Role.CANDIDATE) {
             return;
         }
-        if (raft.role() == Status.Role.CANDIDATE
-                && reply.granted()
-                && reply.term().equals(state.term())) {
+        if (!reply.granted() && awaitedVoters.contains(from)) {
+            // The other voters may still elect this replica, until the timeout.
+            voteRequest = null;
+        } else if (reply.granted() && reply.term().equals(state.term())) {
             votes.add(from);
             if (hasMajority()) {
                 raft.becomePrimary(state.term(), ready.early(), ready, now);
@@ -308,9 +399,10 @@ final class Election {
         return membership.voters().stream().filter(votes::contains).count() >= rules.quorum(membership);
     }
 
-    private void sendToVoters(PeerMessage message, List<Ready.Outgoing> out) {
+    /** Sends a request to the reachable voters whose votes are missing. */
+    private void requestVotes(PeerMessage message, List<Ready.Outgoing> out) {
         for (var voter : state.membership().voters()) {
-            if (!voter.equals(self) && !raft.unreachable.contains(voter)) {
+            if (!votes.contains(voter) && !raft.unreachable.contains(voter)) {
                 out.add(new Ready.Outgoing(voter, message));
             }
         }

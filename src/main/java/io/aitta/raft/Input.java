@@ -32,8 +32,18 @@ public sealed interface Input {
 
     record Receive(NodeId from, PeerMessage message) implements Input {}
 
-    /** The timer for {@link RaftNode#wakeAtNanos()} has fired. Early or spurious wake-ups are harmless. */
-    record WakeUp() implements Input {}
+    /**
+     * The timer for {@link RaftNode#wakeAtNanos()} has fired. Early, late or spurious wake-ups are harmless.
+     *
+     * @param dueNanos the time for which the timer was set. Later timeouts do not expire, even if their time has passed
+     *     while this input was queued, because their responses may be queued behind it
+     */
+    record WakeUp(long dueNanos) implements Input {
+        /** Lets all timeouts expire whose time has passed. */
+        public WakeUp() {
+            this(Long.MAX_VALUE);
+        }
+    }
 
     /** The failure detector's view of a peer. Every peer counts as reachable until it is reported otherwise. */
     record PeerReachable(NodeId peer) implements Input {}

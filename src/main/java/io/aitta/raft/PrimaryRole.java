@@ -30,6 +30,9 @@ final class PrimaryRole {
     /** After this many failed binlog reads for a peer, the entries are treated as lost. */
     private static final int MAX_FAILED_READS = 3;
 
+    /** After more retransmissions without a response, a peer is no longer expected to respond soon. */
+    private static final int MAX_EXPECTANT_RETRIES = 4;
+
     private final RaftNode raft;
     private final RaftConfig config;
     private final RaftLog log;
@@ -64,6 +67,17 @@ final class PrimaryRole {
             }
         }
         append(Command.NOOP, out, ready, now);
+    }
+
+    /** Whether the first entry of the term is not committed yet, and a voter can be expected to acknowledge it soon. */
+    boolean awaitsFirstCommit() {
+        return termStart.isAfter(raft.commit())
+                && peers.values().stream()
+                        .anyMatch(peer -> isReplicating(peer)
+                                && raft.state.membership().isVoter(peer.node)
+                                && termStart.isAfter(peer.match)
+                                && peer.retryAt != NEVER
+                                && peer.retries <= MAX_EXPECTANT_RETRIES);
     }
 
     // ---- proposals ----------------------------------------------------------------------------------------------
@@ -547,9 +561,12 @@ final class PrimaryRole {
         return at;
     }
 
-    /** @return whether the primary must step down because a primary transfer has failed */
-    boolean wakeUp(Ready ready, long now) {
-        if (now >= transferDeadline) {
+    /**
+     * @param due timeouts expire only up to this time: see {@link Input.WakeUp}
+     * @return whether the primary must step down because a primary transfer has failed
+     */
+    boolean wakeUp(long due, Ready ready, long now) {
+        if (due >= transferDeadline) {
             if (transferSent) {
                 return true;
             }
@@ -564,7 +581,7 @@ final class PrimaryRole {
             if (raft.unreachable.contains(peer.node)) {
                 continue;
             }
-            if (now >= peer.retryAt) {
+            if (due >= peer.retryAt) {
                 peer.retry();
                 replicateTo(peer, List.of(), ready.early(), ready, now);
                 if (peer.retryAt == NEVER && raft.commit().isAfter(peer.commitKnown)) {

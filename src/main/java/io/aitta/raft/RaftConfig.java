@@ -8,7 +8,8 @@ import io.aitta.common.SizeLimits;
  * @param leaseNanos how long a primary may serve reads after a majority has acknowledged it
  * @param driftNanos how much longer a voter keeps its promise than the primary relies on it
  * @param staggerNanos delay between the elections of one voter and the next, in the order of preference
- * @param electionRetryNanos delay before a failed election is retried
+ * @param electionRetryNanos delay before a failed election is retried, or votes are requested again; it doubles with
+ *     each attempt, up to 8 times this value
  * @param retransmitNanos delay before an unacknowledged message is resent; it doubles with each retry, up to 16 times
  *     this value
  * @param commitNoticeNanos delay until an idle group is told the last commit index

@@ -123,8 +123,8 @@ public final class RaftNode {
             if (requirePrimary(ready)) {
                 primary.propose(propose.batch(), ready, nowNanos);
             }
-        } else if (input instanceof Input.WakeUp) {
-            wakeUp(ready, nowNanos);
+        } else if (input instanceof Input.WakeUp timer) {
+            wakeUp(Math.min(timer.dueNanos(), nowNanos), ready, nowNanos);
         } else if (input instanceof Input.PeerUnreachable lost) {
             peerUnreachable(lost.peer(), nowNanos);
         } else if (input instanceof Input.PeerReachable reachable) {
@@ -175,6 +175,7 @@ public final class RaftNode {
         if (primary != null) {
             primary.onDurable(ready, nowNanos);
         } else {
+            election.onDurable(nowNanos);
             commitAnnounced(ready);
         }
         Invariant.check(ready.events().isEmpty(), "events %s from persisted", ready.events());
@@ -201,6 +202,27 @@ public final class RaftNode {
     /** The time at which this replica needs the next {@link Input.WakeUp}; {@link Long#MAX_VALUE}: never. */
     public long wakeAtNanos() {
         return primary != null ? primary.wakeAt() : election.dueAt();
+    }
+
+    /**
+     * Whether an {@link Input.WakeUp} for this time would start or repeat an election. The caller may delay that input for
+     * as long as it likes, to limit the elections of its node: safety does not depend on it.
+     */
+    public boolean isElectionDue(long nanos) {
+        return primary == null && nanos >= election.dueAt();
+    }
+
+    /**
+     * Whether this replica's election is in progress: it waits for pre-votes, for votes, or for the acknowledgement of
+     * its first entry as primary. If so, a wake-up is scheduled.
+     */
+    public boolean isElecting() {
+        return primary == null ? election.awaitsVotes() : primary.awaitsFirstCommit();
+    }
+
+    /** How often this replica has tried to get elected since its group last had a primary. */
+    public int electionAttempts() {
+        return election.attempts();
     }
 
     /** Whether this is a primary that may serve strong reads while its lease is valid. */
@@ -432,15 +454,15 @@ public final class RaftNode {
         return primary != null;
     }
 
-    private void wakeUp(Ready ready, long now) {
-        if (primary != null && primary.wakeUp(ready, now)) {
+    private void wakeUp(long due, Ready ready, long now) {
+        if (primary != null && primary.wakeUp(due, ready, now)) {
             // The primary transfer has failed, and the lease cannot be renewed in this term. A new term is needed.
             becomeFollower(Optional.empty());
             election.releasePromise();
             election.scheduleAt(now);
         }
         if (primary == null) {
-            election.wakeUp(ready, now);
+            election.wakeUp(due, ready, now);
         }
     }
 
@@ -448,6 +470,7 @@ public final class RaftNode {
         if (peer.equals(self) || !unreachable.add(peer)) {
             return;
         }
+        election.onReachabilityChanged(peer);
         if (primary != null) {
             primary.peerLost(peer, now);
         } else if (isKnownPrimary(peer)) {
@@ -456,7 +479,9 @@ public final class RaftNode {
     }
 
     private void peerReachable(NodeId peer, Ready ready, long now) {
-        unreachable.remove(peer);
+        if (unreachable.remove(peer)) {
+            election.onReachabilityChanged(peer);
+        }
         if (primary != null) {
             primary.announceTo(peer, ready, now);
         } else if (!isPrimaryReachable() && election.dueAt() == NEVER) {

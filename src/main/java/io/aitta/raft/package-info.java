@@ -11,6 +11,8 @@
  *   <li><b>Leases.</b> Each acknowledgement promises the primary not to help another candidate for a while
  *       ({@code SafetyRules.promiseBinds}). After a restart, a voter assumes that it has promised. If the machine was
  *       suspended, the lease is invalid.
+ *   <li><b>Late votes count.</b> A candidate whose timeout expires asks again in the same term, so overload does not make
+ *       elections fail ({@code Election}). A node runs only a few at a time ({@code ElectionQueue}).
  *   <li><b>Primary transfer.</b> The primary stops accepting writes, lets the target catch up, and releases its lease.
  *       Queued writes are forwarded to the new primary.
  *   <li><b>New replicas</b> begin as learners, with a snapshot transfer. Until it completes they do not vote, because

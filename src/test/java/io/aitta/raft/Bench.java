@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Runs one replica through a scenario, step by step. Its disk writes complete at once. Times are in milliseconds. */
+/** Runs one replica through a scenario in steps. Its disk writes take no time by default. Times are in milliseconds. */
 final class Bench {
     static final NodeId A = new NodeId("a");
     static final NodeId B = new NodeId("b");
@@ -22,6 +22,9 @@ final class Bench {
     final List<BinlogEvent> persisted = new ArrayList<>();
     /** The commands of the applied entries. */
     final List<Command> applied = new ArrayList<>();
+
+    /** How long each write to the disk takes. */
+    long fsyncMillis;
 
     RaftNode raft;
     PersistentState state = new PersistentState();
@@ -196,6 +199,7 @@ final class Bench {
             }
         }
         if (!ready.events().isEmpty()) {
+            pass(fsyncMillis);
             carryOut(raft.persisted(now()));
         }
     }

@@ -83,6 +83,11 @@ public final class LocalReplica {
     /** An entry is added before the store applies it. */
     final LogCache.Tail cachedEntries;
 
+    final ElectionQueue.Ticket electionTicket;
+
+    /** Whether the binlog is being replayed for the first time. False once that has succeeded or failed. */
+    private volatile boolean isStarting = true;
+
     volatile ActorRef<ReplicaLog.Command> log;
     /** Null while the binlog is being replayed, or after it failed. */
     private volatile Status status;
@@ -142,6 +147,7 @@ public final class LocalReplica {
         this.removals = node.removals;
         this.heap = node.heap();
         this.cachedEntries = node.logCache.newTail();
+        this.electionTicket = node.elections.newTicket(id);
         this.changes = new ChangeLog(cachedEntries);
         this.readsServed = node.readsServed;
     }
@@ -194,7 +200,14 @@ public final class LocalReplica {
         return Optional.ofNullable(status);
     }
 
+    boolean isStarting() {
+        return isStarting;
+    }
+
     void publish(Status newStatus) {
+        if (isStarting) {
+            isStarting = false;
+        }
         boolean wasInGroup = isInGroup(status);
         status = newStatus;
         if (wasInGroup && !isInGroup(newStatus)) {

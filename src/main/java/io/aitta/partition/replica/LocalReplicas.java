@@ -57,6 +57,11 @@ public final class LocalReplicas {
     /** Makes installed snapshots durable. */
     final SharedFlush sharedFlush = new SharedFlush();
 
+    final ElectionQueue elections = new ElectionQueue();
+
+    /** Maintained by {@link ReplicaHost}. */
+    volatile int queuedReplays;
+
     private final WritePacer pacer = new WritePacer();
     private final Corruption corruption = new Corruption();
 
@@ -108,6 +113,16 @@ public final class LocalReplicas {
     /** The heap budget of this node. */
     public HeapBudget heap() {
         return heap;
+    }
+
+    /** The number of replicas whose election is due, but waits for other elections of this node. */
+    public int queuedElections() {
+        return elections.waiting();
+    }
+
+    /** The number of replicas that are not started yet, because others are replaying their binlogs. */
+    public int queuedReplays() {
+        return queuedReplays;
     }
 
     public WritePacer pacer() {

@@ -368,6 +368,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * primary.
      */
     private Behavior<Command> onLogGone() {
+        local.electionTicket.setRunning(false);
         requests.takeBackProposal(inFlight);
         if (state instanceof Stopping stopping) {
             return onLogStopped(stopping);
@@ -481,6 +482,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private Behavior<Command> onPostStop() {
         replicaContext.replicas().remove(local);
         local.publish(null);
+        local.electionTicket.setRunning(false);
         requests.takeBackProposal(inFlight);
         inFlight.respondAllUnknown("node " + replicaContext.self() + " stopped");
         var message = state.isRetired()

@@ -7,6 +7,7 @@ import io.aitta.storage.rocksdb.Store;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -23,6 +24,11 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * Starts and stops the replicas of this node as the topology demands. If a table was dropped or a replica was moved
  * away, the replica is stopped and its data is removed from the store and the binlog.
  *
+ * <p>Only {@value #MAX_STARTING} replicas start at a time, so that {@code _meta} and the replicas that are already running
+ * do not wait behind thousands of replays. {@code _meta} starts first. All nodes start the others in the same order, so
+ * after a restart of the cluster, the first partitions have primaries while the last are being replayed. A request
+ * starts its replica out of turn.
+ *
  * <p>A removal that has started is always completed. The store records it before the first row is removed, so that it
  * continues after a crash. If the replica is assigned to this node again during the removal, it starts without data
  * afterwards. If it is assigned again before the removal has started, it continues with its data. This is safe, because
@@ -35,10 +41,20 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     private static final Duration RETRY = Duration.ofSeconds(1);
 
+    /** Slightly more than the 50 recoveries that Pekko Persistence runs at a time. */
+    private static final int MAX_STARTING = 64;
+
+    private static final Duration START_INTERVAL = Duration.ofMillis(20);
+
     public sealed interface Command {}
 
     /** The list of replicas that this node should hold may have changed. */
     public enum Review implements Command {
+        INSTANCE
+    }
+
+    /** Sent periodically while replicas wait to be started. */
+    private enum StartMore implements Command {
         INSTANCE
     }
 
@@ -58,6 +74,12 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     private final Set<PartitionId> leftBehind = new HashSet<>();
 
     private final Set<PartitionId> unsure;
+
+    /** The replicas that wait to be started. */
+    private final TreeSet<PartitionId> queued = new TreeSet<>();
+
+    /** The replicas that were told to start, and may not have replayed their binlogs yet. */
+    private final Set<PartitionId> starting = new HashSet<>();
 
     public static Behavior<Command> create(ReplicaContext replicaContext, ReplicaEntities entities) {
         return create(replicaContext, () -> entities.start(replicaContext));
@@ -132,31 +154,47 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Review.class, review -> onReview())
+                .onMessage(StartMore.class, more -> isShuttingDown() ? this : startQueued())
                 .onMessage(Removed.class, this::onRemoved)
                 .onMessage(RemoveAgain.class, again -> remove(again.id()))
                 .onMessage(Stopped.class, this::onStopped)
                 .build();
     }
 
-    private Behavior<Command> onReview() {
-        if (CoordinatedShutdown.get(getContext().getSystem())
+    /** The replicas are then being stopped. Waking them would delay the shutdown of Cluster Sharding. */
+    private boolean isShuttingDown() {
+        return CoordinatedShutdown.get(getContext().getSystem())
                 .getShutdownReason()
-                .isPresent()) {
-            // The replicas are being stopped. Waking them would delay the shutdown of Cluster Sharding.
+                .isPresent();
+    }
+
+    private Behavior<Command> onReview() {
+        if (isShuttingDown()) {
             return this;
         }
         replicaContext.replicas().all().stream()
                 .filter(LocalReplica::isPrimary)
+                .filter(primary -> replicaContext
+                        .splits()
+                        .due(primary.id(), primary.slots())
+                        .isPresent())
                 .forEach(primary -> primary.log.tell(ReplicaLog.SplitIfDue.INSTANCE));
         boolean missing = false;
+        queued.clear();
         for (var id : replicaContext.placements().heldBy(replicaContext.self())) {
             unsure.remove(id);
             if (replicaContext.replicas().get(id) == null
                     && !replicaContext.replicas().leaving().contains(id)) {
                 missing = true;
-                replicaContext.refs().of(id, replicaContext.self()).tell(Replica.Signal.WAKE);
+                // The first message may have been lost, or have come before the replica was allowed to start.
+                if (starting.contains(id)) {
+                    wake(id);
+                } else {
+                    queued.add(id);
+                }
             }
         }
+        startQueued();
         for (var id : present()) {
             if (isToGo(id) && replicaContext.replicas().leaving().add(id)) {
                 retire(id);
@@ -166,6 +204,35 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
             timers.startSingleTimer(Review.INSTANCE, RETRY);
         }
         return this;
+    }
+
+    private Behavior<Command> startQueued() {
+        if (queued.remove(PartitionId.META)) {
+            wake(PartitionId.META);
+        }
+        starting.removeIf(id -> !isStarting(id));
+        while (starting.size() < MAX_STARTING && !queued.isEmpty()) {
+            var id = queued.pollFirst();
+            wake(id);
+            if (isStarting(id)) {
+                starting.add(id);
+            }
+        }
+        replicaContext.replicas().queuedReplays = queued.size();
+        if (!queued.isEmpty()) {
+            timers.startSingleTimer(StartMore.INSTANCE, START_INTERVAL);
+        }
+        return this;
+    }
+
+    private void wake(PartitionId id) {
+        replicaContext.refs().of(id, replicaContext.self()).tell(Replica.Signal.WAKE);
+    }
+
+    /** Whether a replica that was woken is replaying its binlog, or is about to. */
+    private boolean isStarting(PartitionId id) {
+        var replica = replicaContext.replicas().get(id);
+        return replica == null ? AbsentReplica.mayBegin(id, replicaContext) : replica.isStarting();
     }
 
     private Set<PartitionId> present() {

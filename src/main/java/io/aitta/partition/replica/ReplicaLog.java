@@ -81,6 +81,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         INSTANCE
     }
 
+    /** Sent by the timer, and by {@link ElectionQueue}. See {@link Input.WakeUp}. */
+    private record WakeUp(long dueNanos) implements Command {}
+
     /** Asks for a report on the group; empty unless this is its primary. */
     record Inspect(CompletableFuture<Optional<PartitionReport>> response) implements Command {}
 
@@ -132,9 +135,6 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     /** Pekko replays all rows since the last checkpoint without backpressure, and a history may exceed the heap. */
     private static final int FETCHED_ROWS_PER_CHECKPOINT = 16;
-
-    /** Sent by the timer. */
-    private static final Decide WAKE_UP = new Decide(new Input.WakeUp());
 
     private final ActorContext<Command> context;
     private final TimerScheduler<Command> timers;
@@ -266,6 +266,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         if (command instanceof Propose propose) {
             return propose(propose.writes(), propose.mostOperations(), state);
         }
+        if (command instanceof WakeUp wakeUp) {
+            return onWakeUp(wakeUp.dueNanos(), state);
+        }
         if (command instanceof ConnectionLost lost) {
             proposer.forgetWaitersOf(lost.node());
             return Effect().none();
@@ -307,8 +310,6 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     private Input inputOf(Command command) {
         if (command instanceof Decide decide) {
-            // Only the timer sends this instance.
-            timerAt = decide == WAKE_UP ? Long.MAX_VALUE : timerAt;
             return decide.input();
         }
         if (command instanceof Reachability change) {
@@ -474,6 +475,16 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         return handleReady(raft.decide(input, local.nowNanos()), state, false, () -> {});
     }
 
+    /** An election that is due may have to wait in the node's queue. None of its timeouts runs meanwhile. */
+    private Effect<BinlogEvent, BinlogState> onWakeUp(long dueNanos, BinlogState state) {
+        timerAt = Long.MAX_VALUE;
+        long due = Math.min(dueNanos, local.nowNanos());
+        var self = context.getSelf();
+        boolean mustWait = raft.isElectionDue(due)
+                && !local.electionTicket.tryStart(raft.electionAttempts(), () -> self.tell(new WakeUp(Long.MAX_VALUE)));
+        return mustWait ? Effect().none() : decide(new Input.WakeUp(due), state);
+    }
+
     /** Evaluates writes and appends their effects to the log, or gives them back unevaluated. */
     private Effect<BinlogEvent, BinlogState> propose(
             List<Replica.Write> writes, int mostOperations, BinlogState state) {
@@ -597,7 +608,11 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         if (dueSplit(now).isPresent()) {
             context.getSelf().tell(SplitIfDue.INSTANCE);
         }
-        scheduleWakeUp();
+        boolean awaitsAdmission = local.electionTicket.isQueued() && raft.isElectionDue(local.nowNanos());
+        if (!awaitsAdmission) {
+            local.electionTicket.setRunning(raft.isElecting());
+            scheduleWakeUp();
+        }
     }
 
     /**
@@ -608,8 +623,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         long at = raft.wakeAtNanos();
         if (at < timerAt) {
             timerAt = at;
-            long delay = Math.max(1_000_000, at - local.nowNanos());
-            timers.startSingleTimer(WAKE_UP, Duration.ofNanos(delay));
+            long now = local.nowNanos();
+            long delay = Math.max(1_000_000, at - now);
+            timers.startSingleTimer(WakeUp.class, new WakeUp(now + delay), Duration.ofNanos(delay));
         }
     }
 

@@ -56,8 +56,6 @@ final class ShellNode {
      */
     private static final long NEVER_FULL = 256 << 20;
 
-    private static final Duration CHECKPOINTS = Duration.ofMillis(700);
-
     /** Much less than in a real node, so that disks often hang for longer. */
     private static final Duration STALL = Duration.ofMillis(400);
 
@@ -253,7 +251,7 @@ final class ShellNode {
                     Adapter.toTyped(system),
                     FaultyStore.forCheckpoints(store, world.planted),
                     replicas,
-                    CHECKPOINTS,
+                    world.checkpointInterval,
                     4 << 20);
             replicas.stalls().start(id, Adapter.toTyped(system), disk::busyNanos, STALL);
         }
@@ -261,8 +259,9 @@ final class ShellNode {
         private ActorRef<Replica.Command> startEntity(PartitionId of) {
             Replica.LogFactory logs = (partition, context, local, inFlight) -> ReplicaLog.create(
                     partition, context, local, inFlight, new FaultyProposer(local, context.limits(), world.planted));
-            var front = spawn(AbsentReplica.create(of, replicaContext, ref -> {}, logs), "replica-" + of.partition());
-            spawn(watch(front), "watch-" + of.partition());
+            String name = of.table() + "-" + of.partition();
+            var front = spawn(AbsentReplica.create(of, replicaContext, ref -> {}, logs), "replica-" + name);
+            spawn(watch(front), "watch-" + name);
             return front;
         }
 

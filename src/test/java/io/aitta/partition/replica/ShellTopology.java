@@ -46,6 +46,10 @@ final class ShellTopology {
     }
 
     void elected(PartitionId id, Primary primary) {
+        if (!id.table().equals(table.get(0).id().table())) {
+            // A test has placed this partition itself.
+            return;
+        }
         var known = table.get(id.partition());
         if (primary.term().isNewerThan(known.term())) {
             world.trace("%s has %s", id, primary);

@@ -8,6 +8,7 @@ import io.aitta.kv.SlotRanges;
 import io.aitta.sim.VirtualTime;
 import io.aitta.topology.PartitionInfo;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -56,6 +57,12 @@ final class ShellWorld implements AutoCloseable {
 
     /** The highest acknowledged version of each key. */
     final Map<String, Long> newestVersions = new HashMap<>();
+
+    /** The time that each task takes in addition to the usual few microseconds. All nodes share one processor. */
+    long starvationNanos;
+
+    /** For the processes that start from now on. */
+    Duration checkpointInterval = Duration.ofMillis(700);
 
     private AssertionError failure;
     private boolean isQuiet;
@@ -112,7 +119,14 @@ final class ShellWorld implements AutoCloseable {
         }
     }
 
-    private void until(long endNanos) {
+    /** Starts the nodes without clients and random faults. The test then lets time pass with {@link #until}. */
+    void startQuietly() {
+        isQuiet = true;
+        nodes.values().forEach(ShellNode::start);
+        detect();
+    }
+
+    void until(long endNanos) {
         while (time.nanos() < endNanos) {
             var ready = nodes.values().stream()
                     .flatMap(node -> node.process().stream())
@@ -121,7 +135,7 @@ final class ShellWorld implements AutoCloseable {
             if (ready.isEmpty()) {
                 time.resume();
             } else {
-                time.pass(1 + random.nextInt(20_000));
+                time.pass(starvationNanos + 1 + random.nextInt(20_000));
                 var process = ready.get(random.nextInt(ready.size()));
                 if (process.virtual.isReady()) {
                     process.virtual.work();

@@ -1,0 +1,134 @@
+package io.aitta.partition.replica;
+
+import static java.util.concurrent.TimeUnit.MICROSECONDS;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Real replicas of many partitions recover on nodes that are starved of CPU time. In virtual time, where the messages of
+ * an election wait in the nodes' queues for many times the election timeout of 100 ms.
+ */
+@Tag("slow")
+class OverloadedRecoveryTest {
+    private static final long STARVATION_NANOS = MICROSECONDS.toNanos(250);
+    private static final long LIMIT_MILLIS = 60_000;
+
+    private final List<PartitionId> partitions = new ArrayList<>(List.of(PartitionId.META));
+
+    @TempDir
+    Path directory;
+
+    private ShellWorld world;
+    private List<ShellNode> nodes;
+
+    private void startAndStarve(int count) {
+        world = new ShellWorld(Long.getLong("aitta.shell.seed", 1), ShellBug.NONE, directory, event -> {});
+        nodes = world.ids().stream().map(world::node).toList();
+        for (int i = 1; i < count; i++) {
+            partitions.add(new PartitionId("many", 4, i));
+        }
+        var voters = new ArrayList<>(world.ids());
+        for (var partition : partitions) {
+            nodes.forEach(node -> node.placements.found(partition, voters.toArray(NodeId[]::new)));
+            Collections.rotate(voters, 1);
+        }
+        world.checkpointInterval = Duration.ofSeconds(15);
+        world.startQuietly();
+        awaitPrimaries(partitions);
+        pass(2_000);
+        world.starvationNanos = STARVATION_NANOS;
+    }
+
+    @AfterEach
+    void stop() {
+        world.close();
+    }
+
+    @Test
+    void theSurvivorsReplaceEachLostPrimaryWithOneElection() {
+        startAndStarve(600);
+        var victim = nodes.stream()
+                .filter(node -> isPrimary(node, PartitionId.META))
+                .findFirst()
+                .orElseThrow();
+        long lost = partitions.stream().filter(id -> isPrimary(victim, id)).count();
+        assertThat(lost).isGreaterThan(partitions.size() / 4);
+        long terms = sumOfTerms();
+
+        victim.kill();
+
+        awaitPrimaries(List.of(PartitionId.META));
+        long afterMeta = withoutPrimary(partitions);
+        awaitPrimaries(partitions);
+        assertThat(afterMeta).as("partitions elected after _meta").isGreaterThan(lost / 2);
+        assertThat(sumOfTerms() - terms).as("elections").isBetween(lost, lost + lost / 10);
+    }
+
+    @Test
+    void allPartitionsRecoverFromARestartOfAllNodes() {
+        int count = 250;
+        startAndStarve(count);
+        long terms = sumOfTerms();
+
+        nodes.forEach(ShellNode::kill);
+        nodes.forEach(world::restart);
+
+        awaitPrimaries(List.of(PartitionId.META));
+        long afterMeta = withoutPrimary(partitions);
+        awaitPrimaries(partitions);
+        assertThat(afterMeta).as("partitions elected after _meta").isGreaterThan(count / 2);
+        assertThat(sumOfTerms() - terms).as("elections").isBetween((long) count, count + count / 10L);
+    }
+
+    private void awaitPrimaries(List<PartitionId> wanted) {
+        long begun = world.time.nanos();
+        while (withoutPrimary(wanted) > 0 && NANOSECONDS.toMillis(world.time.nanos() - begun) < LIMIT_MILLIS) {
+            pass(100);
+        }
+        assertThat(withoutPrimary(wanted))
+                .as("partitions without a primary after %d ms", LIMIT_MILLIS)
+                .isZero();
+    }
+
+    private void pass(long millis) {
+        world.until(world.time.nanos() + MILLISECONDS.toNanos(millis));
+    }
+
+    private long withoutPrimary(List<PartitionId> among) {
+        return among.stream()
+                .filter(id -> nodes.stream().noneMatch(node -> isPrimary(node, id)))
+                .count();
+    }
+
+    private static boolean isPrimary(ShellNode node, PartitionId id) {
+        return node.process().filter(process -> process.isPrimary(id)).isPresent();
+    }
+
+    /** Each election, won or not, adds one. All partitions must have a primary. */
+    private long sumOfTerms() {
+        return partitions.stream().mapToLong(this::termOf).sum();
+    }
+
+    private long termOf(PartitionId id) {
+        return nodes.stream()
+                .flatMap(node -> node.process().stream())
+                .filter(process -> process.isPrimary(id))
+                .map(process -> process.replicas.get(id).status().orElseThrow())
+                .mapToLong(status -> status.term().value())
+                .max()
+                .orElseThrow();
+    }
+}

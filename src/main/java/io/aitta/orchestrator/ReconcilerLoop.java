@@ -52,7 +52,7 @@ final class ReconcilerLoop {
                 long wallMillis);
     }
 
-    /** How long a node may take to respond. */
+    /** How long a node may take to respond, unless it has been slow: see {@link AdaptiveTimeout}. */
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(1);
     /** How often the nodes are asked for reports on the watched partitions. */
     private static final long ASK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -86,6 +86,8 @@ final class ReconcilerLoop {
     private final Map<NodeId, Set<PartitionId>> asked = new HashMap<>();
     private final Map<NodeId, Long> askAgainNanos = new HashMap<>();
     private final Map<NodeId, Long> commandAgainNanos = new HashMap<>();
+    private final Map<NodeId, AdaptiveTimeout> timeouts = new HashMap<>();
+    private final AdaptiveTimeout usageTimeout = new AdaptiveTimeout(USAGE_TIMEOUT);
     // Commands for nodes that are still busy with another request; for each partition only the newest.
     private final Map<NodeId, Map<PartitionId, ReplicaCommand>> commands = new HashMap<>();
     // Commands that were decided during a write. Only the newest of each kind is kept, because it includes the older
@@ -238,7 +240,8 @@ final class ReconcilerLoop {
                 || measurement.movesEnded() != movesEnded
                 || now - measurement.atNanos() > USAGE_MAX_AGE_NANOS) {
             var usage = shared.agents
-                    .usage(nodes, USAGE_TIMEOUT)
+                    .usage(nodes, usageTimeout.next())
+                    .whenComplete((reported, failure) -> usageTimeout.completed(System.nanoTime() - now))
                     .thenApply(reported -> reported.withDisks(reported.disks().withNoSpaceIfUnknown(nodes)));
             measurement = new Measurement(usage, nodes, movesEnded, now);
         }
@@ -285,7 +288,8 @@ final class ReconcilerLoop {
                 askForReports(node);
             } else {
                 context.pipeToSelf(
-                        shared.agents.perform(node, List.copyOf(steps.values()), REQUEST_TIMEOUT),
+                        shared.agents.perform(
+                                node, List.copyOf(steps.values()), timeoutOf(node).next()),
                         (declined, failure) ->
                                 new OrchestratorMessage.Performed(node, failure == null ? declined : List.of()));
             }
@@ -335,10 +339,18 @@ final class ReconcilerLoop {
     }
 
     private void askForReports(NodeId node) {
-        askAgainNanos.put(node, System.nanoTime() + ASK_NANOS);
+        long now = System.nanoTime();
+        askAgainNanos.put(node, now + ASK_NANOS);
+        var timeout = timeoutOf(node);
         context.pipeToSelf(
-                shared.agents.reports(node, asked.get(node), REQUEST_TIMEOUT),
+                shared.agents
+                        .reports(node, asked.get(node), timeout.next())
+                        .whenComplete((found, failure) -> timeout.completed(System.nanoTime() - now)),
                 (found, failure) -> new OrchestratorMessage.Reported(node, failure == null ? found : List.of()));
+    }
+
+    private AdaptiveTimeout timeoutOf(NodeId node) {
+        return timeouts.computeIfAbsent(node, any -> new AdaptiveTimeout(REQUEST_TIMEOUT));
     }
 
     void onReported(NodeId node, List<PartitionReport> found) {
@@ -359,6 +371,7 @@ final class ReconcilerLoop {
         }
         askAgainNanos.keySet().retainAll(shared.health.up());
         commandAgainNanos.keySet().retainAll(shared.health.up());
+        timeouts.keySet().retainAll(shared.health.up());
         onNews();
     }
 }

@@ -28,6 +28,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 final class FakeNodeAgents extends NodeAgentClient {
     final List<ReplicaCommand> performed = new CopyOnWriteArrayList<>();
     final List<NodeId> asked = new CopyOnWriteArrayList<>();
+    /** The timeout of each request in {@link #asked}. */
+    final List<Duration> timeouts = new CopyOnWriteArrayList<>();
+
     private final Map<PartitionId, PartitionReport> reports = new HashMap<>();
     private volatile boolean following;
     /** The partitions of which every node still has some data when it is asked to describe them. */
@@ -91,6 +94,7 @@ final class FakeNodeAgents extends NodeAgentClient {
     @Override
     public synchronized CompletionStage<List<PartitionReport>> reports(
             NodeId node, Collection<PartitionId> partitions, Duration limit) {
+        timeouts.add(limit);
         asked.add(node);
         var response = held.remove(node);
         return response != null

@@ -704,6 +704,22 @@ class OrchestratorTest {
     }
 
     @Test
+    void aNodeThatDidNotReportInTimeGetsALongerTimeout() {
+        reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) ->
+                new Reconciler.Actions(List.of(), List.of(), Set.of(PartitionId.META), 0, List.of(), Long.MAX_VALUE);
+        var held = agents.hold(new NodeId("n1"));
+        bootstrapped();
+        registrar.awaitAssert(() -> assertThat(agents.asked).hasSize(1));
+        var first = agents.timeouts.get(0);
+        requester.expectNoMessage(first);
+
+        held.complete(List.of());
+
+        registrar.awaitAssert(() -> assertThat(agents.asked).hasSizeGreaterThan(1));
+        assertThat(agents.timeouts.get(1)).isGreaterThan(first.multipliedBy(3).dividedBy(2));
+    }
+
+    @Test
     void aNodeGetsOneRequestAtATimeAndNoneWhenThereIsNothingToWatch() {
         var decisions = new AtomicInteger();
         var watch = new AtomicReference<>(Set.of(PartitionId.META));

@@ -79,7 +79,9 @@ public final class Planner {
         }
         List<PlannedMove> moves = tables.stream()
                 .flatMap(table -> table.moves().stream())
-                .sorted(Comparator.comparing(PlannedMove::cause))
+                // No other move can begin or end without a majority of _meta.
+                .sorted(Comparator.comparing(PlannedMove::cause)
+                        .thenComparing(move -> !move.partition().equals(PartitionId.META)))
                 .toList();
         List<Preference> preferences = new PrimaryBalancer(tables, nodes).preferences();
         Set<String> preferring = preferences.stream()

@@ -504,6 +504,16 @@ class PlannerTest {
     }
 
     @Test
+    void metaIsRepairedBeforeTablesWhoseNamesComeFirst() {
+        PlanWorld world = new PlanWorld()
+                .nodes("n1", "n2", "n3", "n4")
+                .table("Users", 3, "n1 n2 n3")
+                .table("_meta", 3, "n1 n2 n3")
+                .lost("n2");
+        assertThat(world.planned()).extracting(move -> move.partition().table()).containsExactly("_meta", "Users");
+    }
+
+    @Test
     void whereMetaHasTooManyMembersALostOneGoesFirst() {
         PlanWorld world = new PlanWorld()
                 .nodes("n1", "n2", "n3", "n4")

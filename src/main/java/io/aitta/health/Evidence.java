@@ -164,15 +164,21 @@ final class Evidence {
                 .filter(member -> member.joined() && member.state() == NodeState.UP)
                 .filter(member -> !justLost.contains(member.node()))
                 .forEach(member -> running.add(member.node()));
+        int candidates = running.size();
         // Nodes that are starting or stopping are not expected to have links.
         running.removeIf(node -> member(node)
                         .filter(member -> member.state() == NodeState.DOWN)
                         .isPresent()
                 || peer(node).filter(peer -> !peer.heartbeat().hasJoined()).isPresent());
         var builder = new BrokenLinks.Builder<NodeId>();
-        reports.forEach((node, reached) -> running.stream()
-                .filter(other -> running.contains(node) && !reached.contains(other))
-                .forEach(other -> builder.add(node, other).add(other, node)));
+        reports.forEach((node, reached) -> {
+            // The peers' sets are subsets of all candidates, so their sizes show which of them lack no node.
+            if (running.contains(node) && (node.equals(self) || reached.size() < candidates)) {
+                running.stream()
+                        .filter(other -> !reached.contains(other))
+                        .forEach(other -> builder.add(node, other).add(other, node));
+            }
+        });
         var links = builder.build();
         var oldestFirst = Comparator.comparing(
                         (NodeId node) -> member(node).map(Member::rank).orElse(Integer.MAX_VALUE))
@@ -194,12 +200,15 @@ final class Evidence {
 
     /** Whether this node's disk is slow, both in absolute terms and compared with the disks of its peers. */
     Optional<Fault> slowDisk(int fsyncMillis, long limitMillis) {
+        if (fsyncMillis < limitMillis) {
+            return Optional.empty();
+        }
         var others = peers.values().stream()
                 .map(peer -> peer.heartbeat().fsyncMillis())
                 .filter(millis -> millis > 0)
                 .sorted()
                 .toList();
-        if (fsyncMillis < limitMillis || others.isEmpty()) {
+        if (others.isEmpty()) {
             return Optional.empty();
         }
         boolean isOutlier = fsyncMillis >= SLOW_FACTOR * (long) others.get(others.size() / 2);

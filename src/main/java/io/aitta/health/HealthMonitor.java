@@ -28,6 +28,10 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Each node diagnoses its own faults and announces them in its heartbeats, so all nodes that hear it agree.
  *
+ * <p>Finding broken links compares what every node says about every other, so its cost grows with the square of the
+ * cluster's size, and when a node fails, all other nodes report that at once. Therefore a heartbeat or a lost connection
+ * changes the state of its own node immediately, but the links are reviewed only at the next {@link #tick}.
+ *
  * <p>Thread-safe. Readers never block. Listeners run on the thread that reported the change.
  */
 public final class HealthMonitor implements ClusterHealth {
@@ -77,9 +81,16 @@ public final class HealthMonitor implements ClusterHealth {
     // Guarded by this.
     private final Map<NodeId, Peer> peers = new HashMap<>();
     private final Map<NodeId, Long> heardAt = new HashMap<>();
+    /** When the nodes were last heard that are not in {@link #peers} any more, for {@link #DETECTION_NANOS}. */
+    private final Map<NodeId, Long> justLost = new HashMap<>();
+
     private final Map<NodeId, Long> suspectedSince = new HashMap<>();
     private final Map<NodeId, Long> reconnectAt = new HashMap<>();
     private Optional<Fault> reported = Optional.empty();
+    /** The result of the last review of the links. */
+    private Map<NodeId, Fault> networkFaults = Map.of();
+    /** Whether a heartbeat has changed since the last review, or a timeout is running. */
+    private boolean isReviewDue = true;
 
     private volatile View view;
 
@@ -192,21 +203,26 @@ public final class HealthMonitor implements ClusterHealth {
     // ---- the sources --------------------------------------------------------------------------------------------
 
     public synchronized void membersChanged(List<Member> members) {
-        evaluate(List.copyOf(members));
+        review(List.copyOf(members));
     }
 
     public synchronized void heard(NodeId node, long itsProcess, Heartbeat heartbeat) {
         var peer = new Peer(itsProcess, heartbeat);
         heardAt.put(node, nanos.getAsLong());
-        if (!peer.equals(peers.put(node, peer))) {
-            evaluate(view.members());
+        justLost.remove(node);
+        var before = peers.put(node, peer);
+        if (before == null || before.process() != itsProcess || !heartbeat.hasSameStateAs(before.heartbeat())) {
+            evaluate();
+        } else if (!peer.equals(before)) {
+            isReviewDue = true;
         }
     }
 
     /** The connection from a node has closed or timed out. */
     public synchronized void lost(NodeId node) {
         if (peers.remove(node) != null) {
-            evaluate(view.members());
+            justLost.put(node, heardAt.remove(node));
+            evaluate();
         }
     }
 
@@ -223,29 +239,46 @@ public final class HealthMonitor implements ClusterHealth {
     public synchronized void report(Fault fault) {
 
         reported = Optional.of(fault);
-        evaluate(view.members());
+        evaluate();
     }
 
     /** Withdraws the reported fault, if it is of this kind. */
     public synchronized void withdraw(Fault.Kind kind) {
         reported = reported.filter(fault -> fault.kind() != kind);
-        evaluate(view.members());
+        evaluate();
     }
 
     /** Re-evaluates timeouts and disk state. Call it several times a second, and when a disk hangs or recovers. */
     public synchronized void tick() {
-        evaluate(view.members());
+        if (expireJustLost(nanos.getAsLong())
+                || isReviewDue
+                || !judge(self, view.evidence(), Optional.empty()).equals(verdict(self))) {
+            review(view.members());
+        }
     }
 
     // ---- the evaluation -----------------------------------------------------------------------------------------
 
-    private void evaluate(List<Member> members) {
+    /** Updates the view, with the network faults that were found last. */
+    private void evaluate() {
+        isReviewDue = true;
+        update(view.members(), new Evidence(self, process, view.members(), peers), nanos.getAsLong());
+    }
+
+    /** Looks for network faults, and updates the view. */
+    private void review(List<Member> members) {
         long now = nanos.getAsLong();
-        var before = view;
         var evidence = new Evidence(self, process, members, peers);
-        var suspected = new HashMap<>(evidence.isolated(justLost(now)));
+        expireJustLost(now);
+        var suspected = new HashMap<>(evidence.isolated(justLost.keySet()));
         evidence.removal().ifPresent(removal -> suspected.put(self, removal));
-        var networkFaults = lasting(suspected, now);
+        isReviewDue = !suspected.isEmpty();
+        networkFaults = lasting(suspected, now);
+        update(members, evidence, now);
+    }
+
+    private void update(List<Member> members, Evidence evidence, long now) {
+        var before = view;
         var verdicts = new HashMap<NodeId, Verdict>();
         for (var node : evidence.nodes()) {
             verdicts.put(node, judge(node, evidence, Optional.ofNullable(networkFaults.get(node))));
@@ -265,11 +298,9 @@ public final class HealthMonitor implements ClusterHealth {
         }
     }
 
-    private Set<NodeId> justLost(long now) {
-        heardAt.values().removeIf(at -> now - at >= DETECTION_NANOS);
-        var lost = new HashSet<>(heardAt.keySet());
-        lost.removeAll(peers.keySet());
-        return lost;
+    /** Returns whether any node has expired. */
+    private boolean expireJustLost(long now) {
+        return justLost.values().removeIf(at -> now - at >= DETECTION_NANOS);
     }
 
     private Map<NodeId, Fault> lasting(Map<NodeId, Fault> suspected, long now) {
@@ -317,11 +348,16 @@ public final class HealthMonitor implements ClusterHealth {
                 // The first link to a member needs no reconnect.
                 Long due = reconnectAt.get(node);
                 boolean isStuck = member.get().state() == NodeState.UNREACHABLE;
-                boolean isDue = due != null && (!before.isLinked(node) || isStuck && now - due >= 0);
+                boolean staysStuck = isStuck
+                        && before.member(node)
+                                .filter(earlier -> earlier.state() == NodeState.UNREACHABLE)
+                                .isPresent();
+                boolean isDue = due != null && (!before.isLinked(node) || staysStuck && now - due >= 0);
+                isReviewDue |= isStuck;
                 if (isDue) {
                     call(() -> reconnect.accept(member.get().address()));
                 }
-                if (isDue || !isStuck || due == null) {
+                if (isDue || !staysStuck || due == null) {
                     reconnectAt.put(node, now + RECONNECT_NANOS);
                 }
             }

@@ -30,6 +30,14 @@ public record Heartbeat(
         return new Heartbeat(hearsYou, false, excludesYou, reachable, fault, fsyncMillis);
     }
 
+    /** Whether both say the same about the sender and its link to the receiver. Its view of others may differ. */
+    boolean hasSameStateAs(Heartbeat other) {
+        return hearsYou == other.hearsYou
+                && hasJoined == other.hasJoined
+                && excludesYou == other.excludesYou
+                && fault.equals(other.fault);
+    }
+
     boolean has(Fault.Kind kind) {
         return fault.isPresent() && fault.get().kind() == kind;
     }

@@ -27,6 +27,10 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
 
     private volatile io.aitta.proto.v1.Topology current = io.aitta.proto.v1.Topology.getDefaultInstance();
 
+    // The partitions are converted once for each epoch, and not for each node that fails. Guarded by this.
+    private Topology converted;
+    private io.aitta.proto.v1.Topology withoutStates;
+
     /** For a node that was never relocated. */
     public TopologyMessageCache(TopologyView view, ClusterHealth health) {
         this(view, health, Set.of());
@@ -57,7 +61,11 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
             return;
         }
         var orchestrator = health.oldest().map(node -> node.value()).orElse("");
-        var message = PublicTopology.of(topology).setOrchestratorNode(orchestrator);
+        if (topology != converted) {
+            converted = topology;
+            withoutStates = PublicTopology.of(topology).build();
+        }
+        var message = withoutStates.toBuilder().setOrchestratorNode(orchestrator);
         var nodes = new ArrayList<>(joining(topology));
         for (Node node : message.getNodesList()) {
             nodes.add(withFault(

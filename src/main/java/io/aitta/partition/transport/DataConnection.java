@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
 final class DataConnection {
     private static final Logger log = LoggerFactory.getLogger(DataConnection.class);
 
-    private static final long KEEP_ALIVE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    static final long KEEP_ALIVE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** Longer than for heartbeats, which detect a lost node. This detects the loss of this connection alone. */
     static final int SILENCE_MILLIS = 4_000;

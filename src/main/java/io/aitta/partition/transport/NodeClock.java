@@ -174,10 +174,13 @@ public final class NodeClock {
         boolean isBehind = others.getOrDefault(node, offset) - offset > MAX_ERROR_MILLIS;
         if (!isBehind || now - behindSince.computeIfAbsent(node, first -> now) >= SETBACK_MILLIS) {
             behindSince.remove(node);
-            others.put(node, offset);
+            Long before = others.put(node, offset);
+            // This is called for every message, and sorts the clocks of all nodes.
+            if (before == null || before != offset) {
+                allow();
+            }
         }
         unsureUntilMillis = Long.MIN_VALUE;
-        allow();
     }
 
     /** Ignores the times of nodes that have left the cluster. {@code members} includes this node. */

@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
 final class OutboundConnection {
     private static final Logger log = LoggerFactory.getLogger(OutboundConnection.class);
 
-    private static final long HEARTBEAT_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+    static final long HEARTBEAT_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
     private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
@@ -184,9 +184,7 @@ final class OutboundConnection {
         long heartbeatAt = System.nanoTime();
         while (true) {
             if (System.nanoTime() - heartbeatAt >= 0) {
-                PeerFrames.write(
-                        out, Type.HEARTBEAT, PeerCodec.encode(dialer.health().heartbeatFor(node)));
-                PeerFrames.pad(out, PeerFrames.HEARTBEAT_PADDING);
+                PeerFrames.writeHeartbeat(out, PeerCodec.encode(dialer.health().heartbeatFor(node)));
                 out.flush();
                 heartbeatAt = System.nanoTime() + HEARTBEAT_NANOS;
             } else if (queue.isEmpty()) {

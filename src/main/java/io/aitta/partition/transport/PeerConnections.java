@@ -20,6 +20,7 @@ import java.net.ProtocolException;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -79,6 +80,20 @@ public final class PeerConnections implements AutoCloseable {
     public record Identity(String host, String incarnation, Supplier<Topology> topology) {}
 
     private record Inbound(long process, String incarnation, Socket socket) {}
+
+    /** Decodes the heartbeats of one connection. Each lists all nodes, and is nearly always the same as the last one. */
+    private static final class HeartbeatDecoder {
+        private byte[] lastBytes;
+        private Heartbeat last;
+
+        Heartbeat decode(byte[] bytes) throws IOException {
+            if (!Arrays.equals(bytes, lastBytes)) {
+                last = PeerCodec.decodeHeartbeat(bytes);
+                lastBytes = bytes;
+            }
+            return last;
+        }
+    }
 
     private final ServerSocket server;
     private final InetSocketAddress source;
@@ -407,7 +422,8 @@ public final class PeerConnections implements AutoCloseable {
         var node = new NodeId(greeting.getFromNode());
         // After a pause, the backlog has connections that their sender abandoned long ago. They close before the first
         // heartbeat, and must not replace the current one.
-        var first = PeerCodec.decodeHeartbeat(PeerFrames.read(in, Type.HEARTBEAT));
+        var heartbeats = new HeartbeatDecoder();
+        var first = heartbeats.decode(PeerFrames.read(in, Type.HEARTBEAT));
         var connection = new Inbound(greeting.getProcess(), greeting.getIncarnation(), socket);
         var replaced = inbound.put(node, connection);
         boolean isSilent = false;
@@ -421,7 +437,7 @@ public final class PeerConnections implements AutoCloseable {
             while (!isClosed) {
                 // The upgrade may have been finalized just after a downgraded node has connected.
                 requireCommonVersion(greeting);
-                receiveFrame(node, connection, in);
+                receiveFrame(node, connection, in, heartbeats);
             }
         } catch (SocketTimeoutException silence) {
             isSilent = true;
@@ -431,11 +447,12 @@ public final class PeerConnections implements AutoCloseable {
         }
     }
 
-    private void receiveFrame(NodeId node, Inbound connection, DataInputStream in) throws IOException {
+    private void receiveFrame(NodeId node, Inbound connection, DataInputStream in, HeartbeatDecoder heartbeats)
+            throws IOException {
         var type = PeerFrames.readType(in);
         byte[] body = PeerFrames.readBody(in, type);
         if (type == Type.HEARTBEAT) {
-            heard(node, connection, PeerCodec.decodeHeartbeat(body));
+            heard(node, connection, heartbeats.decode(body));
         } else if (type == Type.BATCH) {
             receive(node, PeerCodec.decode(body));
         }

@@ -61,6 +61,12 @@ final class PeerFrames {
         out.write(ZEROS, 0, bytes);
     }
 
+    /** Writes a heartbeat, which lists all nodes. The padding adds only what it lacks of {@link #HEARTBEAT_PADDING}. */
+    static void writeHeartbeat(DataOutputStream out, byte[] heartbeat) throws IOException {
+        write(out, Type.HEARTBEAT, heartbeat);
+        pad(out, Math.max(0, HEARTBEAT_PADDING - heartbeat.length));
+    }
+
     static Type readType(DataInputStream in) throws IOException {
         int type = in.readUnsignedByte();
         if (type >= TYPES.length) {

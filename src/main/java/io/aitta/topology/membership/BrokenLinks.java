@@ -1,11 +1,10 @@
 package io.aitta.topology.membership;
 
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 
@@ -59,25 +58,31 @@ public record BrokenLinks<N>(Map<N, Set<N>> observers) {
      * @param age breaks ties: the node that sorts first is kept
      */
     public Set<N> nodesToRemove(Collection<N> members, Comparator<N> age) {
-        List<N> left = new ArrayList<>(members);
-        left.sort(age);
+        var present = new HashSet<>(members);
+        // For each node, the remaining nodes that cannot reach it; the oldest node first.
+        var missedBy = new LinkedHashMap<N, Set<N>>();
+        members.stream().filter(observers::containsKey).sorted(age).forEach(node -> {
+            var others = new HashSet<>(observers.get(node));
+            others.retainAll(present);
+            missedBy.put(node, others);
+        });
         var removed = new HashSet<N>();
         while (true) {
             N worst = null;
-            long most = 0;
-            for (var node : left) {
-                long missedBy = observers.getOrDefault(node, Set.of()).stream()
-                        .filter(left::contains)
-                        .count();
-                if (missedBy > 0 && missedBy >= most) {
-                    most = missedBy;
-                    worst = node;
+            int most = 1;
+            for (var node : missedBy.entrySet()) {
+                if (node.getValue().size() >= most) {
+                    most = node.getValue().size();
+                    worst = node.getKey();
                 }
             }
             if (worst == null) {
                 return removed;
             }
-            left.remove(worst);
+            missedBy.remove(worst);
+            for (var others : missedBy.values()) {
+                others.remove(worst);
+            }
             removed.add(worst);
         }
     }

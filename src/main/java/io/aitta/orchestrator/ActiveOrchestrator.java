@@ -10,6 +10,7 @@ import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.orchestrator.OrchestratorMessage.Change;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.EpochPacing;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
@@ -38,9 +39,6 @@ import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
  * the other has executed the same request.
  */
 final class ActiveOrchestrator extends Phase {
-    /** The bandwidth for publishing new primaries. Each epoch sends the whole topology to every node. */
-    private static final long REPORT_BYTES_PER_SECOND = 16 << 20;
-
     private Topology topology;
     private final ChangeWriter writer;
     private final ReconcilerLoop reconciler;
@@ -218,9 +216,7 @@ final class ActiveOrchestrator extends Phase {
 
     /** How long reports of primaries are collected for one epoch: longer in a large cluster. */
     private Duration reportWindow() {
-        long bytes =
-                (long) TopologyCodec.encode(topology).length * topology.nodes().size();
-        var toPublish = Duration.ofSeconds(bytes).dividedBy(REPORT_BYTES_PER_SECOND);
+        var toPublish = Duration.ofNanos(EpochPacing.intervalNanos(topology));
         return Collections.max(List.of(shared.settings.reportWindow(), toPublish));
     }
 

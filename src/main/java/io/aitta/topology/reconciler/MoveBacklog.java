@@ -91,7 +91,7 @@ final class MoveBacklog {
         // The plan counts as exhausted even if moves still wait for a node, so that they do not delay other partitions.
         boolean isExhausted =
                 waiting.stream().noneMatch(planned -> canBegin(planned, topology, times) && budget.fits(planned))
-                        && (isNew || preferenceRounds > 0 && preferenceRounds < MAX_ROUNDS);
+                        && (isNew || arePreferencesGiven && preferenceRounds > 0 && preferenceRounds < MAX_ROUNDS);
         if (!present.equals(planInputs) || isExhausted) {
             preferenceRounds = isNew ? 0 : preferenceRounds;
             planInputs = present;

@@ -55,10 +55,10 @@ final class PrimaryTransfers {
     void decide(ReconcileContext now) {
         nextAt = Long.MAX_VALUE;
         Map<PartitionId, Wanted> wanted = wanted(now);
-        inProgress.keySet().removeIf(partition -> !wanted.containsKey(partition) || isDone(wanted.get(partition), now));
+        inProgress.keySet().retainAll(wanted.keySet());
         paused.keySet().removeIf(partition -> !wanted.containsKey(partition));
         abortStale(wanted, now.nowNanos());
-        begin(wanted, now.nowNanos());
+        begin(wanted, now);
         inProgress.forEach((partition, attempt) -> {
             PartitionReport report = now.report(partition);
             if (report != null && isReady(report, attempt.target, now.times())) {
@@ -96,7 +96,8 @@ final class PrimaryTransfers {
         });
     }
 
-    private void begin(Map<PartitionId, Wanted> wanted, long now) {
+    private void begin(Map<PartitionId, Wanted> wanted, ReconcileContext context) {
+        long now = context.nowNanos();
         var ready = new ArrayList<Wanted>();
         for (Wanted candidate : wanted.values()) {
             Pause pause = paused.get(candidate.partition.id());
@@ -108,7 +109,11 @@ final class PrimaryTransfers {
             }
         }
         ready.sort((a, b) -> Boolean.compare(b.isUrgent, a.isUrgent));
-        int capacity = Math.max(0, settings.maxTransfers() - inProgress.size());
+        // A finished transfer is watched until an epoch shows its primary, but the next one does not wait for that.
+        int unfinished = (int) inProgress.keySet().stream()
+                .filter(partition -> !isDone(wanted.get(partition), context))
+                .count();
+        int capacity = Math.max(0, settings.maxTransfers() - unfinished);
         for (Wanted candidate : ready.subList(0, Math.min(capacity, ready.size()))) {
             inProgress.put(candidate.partition.id(), new Attempt(candidate.target, now));
         }

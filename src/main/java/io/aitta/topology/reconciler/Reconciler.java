@@ -5,6 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.raft.Term;
+import io.aitta.topology.EpochPacing;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.PlannedMove;
 import io.aitta.topology.Preference;
@@ -98,6 +99,12 @@ public final class Reconciler {
      */
     private final Set<String> dueByNodes = new HashSet<>();
 
+    /** The nodes that have returned after their replicas were rebuilt elsewhere, since commands were last written. */
+    private final Set<NodeId> back = new HashSet<>();
+
+    /** Commands for the topology wait until this time ({@link EpochPacing}). Commands for primaries never wait. */
+    private long writeAtNanos = Long.MIN_VALUE;
+
     public Reconciler(Settings settings) {
         this(settings, Planner::plan);
     }
@@ -130,7 +137,7 @@ public final class Reconciler {
             Map<PartitionId, PartitionReport> reports,
             long nowNanos,
             long wallMillis) {
-        Set<NodeId> back = times.update(topology, up, unhealthy, nowNanos, settings.repairAfterNanos());
+        back.addAll(times.update(topology, up, unhealthy, nowNanos, settings.repairAfterNanos()));
         var now = new ReconcileContext(topology, times, usage.disks(), reports, commands, nowNanos);
         backlog.refresh(now);
         driver.decide(now);
@@ -138,6 +145,25 @@ public final class Reconciler {
         audit.decide(now);
         List<PartitionId> recovered = recover(now);
 
+        boolean mayWrite = nowNanos >= writeAtNanos;
+        List<TopologyCommand> writes = mayWrite ? writes(now, up, usage, recovered, wallMillis) : List.of();
+        if (!writes.isEmpty()) {
+            writeAtNanos = nowNanos + EpochPacing.intervalNanos(topology);
+        }
+        Set<PartitionId> watch = watch(topology);
+        return new Actions(
+                writes,
+                commands.take(nowNanos),
+                watch,
+                backlog.size(),
+                backlog.shortages(),
+                Math.min(wakeAt(topology, !watch.isEmpty(), nowNanos), mayWrite ? Long.MAX_VALUE : writeAtNanos));
+    }
+
+    /** The commands for the topology that are due. Some are returned only once, so the caller must not drop them. */
+    private List<TopologyCommand> writes(
+            ReconcileContext now, Set<NodeId> up, ClusterUsage usage, List<PartitionId> recovered, long wallMillis) {
+        Topology topology = now.topology();
         var writes = new ArrayList<TopologyCommand>();
         // These two commands come first, because the others change the topology for which they were planned.
         List<PlannedMove> begun = new ArrayList<>(backlog.begin(now));
@@ -153,17 +179,11 @@ public final class Reconciler {
         writes.addAll(commandFor(primaries(now), TopologyCommand.ReportPrimaries::new));
         writes.addAll(commandFor(driver.ends(), ends -> new TopologyCommand.EndMoves(ends, wallMillis)));
         writes.addAll(commandFor(recovered, TopologyCommand.ReportRecovered::new));
-        writes.addAll(forBalance(topology, up, back, splits));
+        writes.addAll(forBalance(topology, up, splits));
         writes.addAll(removals(topology, up));
         last = Optional.of(topology);
-        Set<PartitionId> watch = watch(topology);
-        return new Actions(
-                writes,
-                commands.take(nowNanos),
-                watch,
-                backlog.size(),
-                backlog.shortages(),
-                wakeAt(topology, !watch.isEmpty(), nowNanos));
+        back.clear();
+        return writes;
     }
 
     /** The splits that may begin now. Those that are stuck without a majority do not count towards the limit. */
@@ -230,8 +250,7 @@ public final class Reconciler {
         return done;
     }
 
-    private List<TopologyCommand> forBalance(
-            Topology topology, Set<NodeId> up, Set<NodeId> back, List<PlannedSplit> splits) {
+    private List<TopologyCommand> forBalance(Topology topology, Set<NodeId> up, List<PlannedSplit> splits) {
         var writes =
                 new ArrayList<>(commandFor(backlog.takePreferences(topology), TopologyCommand.PreferPrimaries::new));
         var balanced = new HashSet<>(backlog.balanced(topology));

@@ -398,6 +398,35 @@ class ReconcilerTest {
     }
 
     @Test
+    void theNextTransferDoesNotWaitForTheEpochThatShowsTheLastOne() {
+        reconciler =
+                reconciler(new Reconciler.Settings(3, 2, 1, 600 * S, 0, 60 * S, 5 * S, true, SplitSettings.MANUAL));
+        led("n2", 0, 1);
+        assertThat(decide().commands()).containsExactly(transfer(0, "n2", "n1"));
+        report(group(id(0), "n1", "n2", "n3"));
+        assertThat(decide().commands()).containsExactly(transfer(1, "n2", "n1"));
+    }
+
+    @Test
+    void inALargeClusterWritesWaitForTheBandwidthOfTheLastEpochAndNoneIsLost() {
+        IntStream.rangeClosed(6, 1_000).mapToObj(number -> node("n" + number)).forEach(node -> {
+            nodes.put(node, NodeInfo.unregistered(node, "i-" + node, "h", 1, 2, 3, "z", 1));
+            up.add(node);
+        });
+        plan(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN));
+        begin(begun(decide()));
+        report(group(id(0), "n1", "n2", "n3").learners("n4"));
+        plan = new Planner.Plan(List.of(), List.of(new Preference(id(1), node("n2"))), Set.of());
+
+        Actions waiting = decide();
+        assertThat(waiting.writes()).isEmpty();
+        assertThat(waiting.commands()).hasSize(1);
+        assertThat(waiting.wakeAtNanos()).isBetween(now + S / 10, now + S - 1);
+        now = waiting.wakeAtNanos();
+        assertThat(decide().writes()).containsExactly(new TopologyCommand.PreferPrimaries(plan.preferences()));
+    }
+
+    @Test
     void anUnhealthyNodeGetsNoPrimaryBackUntilItHasBeenHealthyForLongEnough() {
         unhealthy.add(node("n1"));
         led("n2", 0);

@@ -59,6 +59,8 @@ final class SampledMeters {
     private volatile StoreStatistics store = StoreStatistics.NONE;
     private volatile NodeStatus holdings = NodeStatus.getDefaultInstance();
     private volatile long journalBytes;
+    /** {@link LocalReplicas#changes} at the last sample in which no replica lagged; -1 if one did. */
+    private volatile long settledChanges = -1;
 
     /** @param mostPartitions the maximum number of partitions with labels of their own */
     SampledMeters(MeterRegistry registry, int mostPartitions, Sources sources) {
@@ -170,6 +172,16 @@ final class SampledMeters {
                 .limit(mostPartitions)
                 .forEach(table -> sizes.put(Tags.of("table", table.getTable()), table.getStoreBytes()));
         put(tableBytes, sizes);
+        sampleReplicas();
+    }
+
+    /** Sends a message to every primary, so it is skipped while the replicas are idle. */
+    private void sampleReplicas() {
+        long changes = sources.replicas.changes();
+        boolean isExpiryLate = sources.replicas.all().stream().anyMatch(replica -> replica.expiryLagMillis() > 0);
+        if (changes == settledChanges && !isExpiryLate) {
+            return;
+        }
         var labelled = labelled();
         putHasPrimary(labelled);
         putExpiryLag(labelled);
@@ -177,7 +189,10 @@ final class SampledMeters {
                 .filter(LocalReplica::isPrimary)
                 .map(LocalReplica::id)
                 .toList();
-        sources.agents.reports(sources.self, led, TIMEOUT).thenAccept(reports -> putLag(labelled, reports));
+        sources.agents.reports(sources.self, led, TIMEOUT).thenAccept(reports -> {
+            boolean isSettled = putLag(labelled, reports) == 0 && reports.size() == led.size() && !isExpiryLate;
+            settledChanges = isSettled ? changes : -1;
+        });
     }
 
     /**
@@ -209,7 +224,8 @@ final class SampledMeters {
         put(expiryLag, worst);
     }
 
-    private void putLag(Set<PartitionId> labelled, List<PartitionReport> reports) {
+    /** Returns the largest lag. */
+    private long putLag(Set<PartitionId> labelled, List<PartitionReport> reports) {
         var worst = new HashMap<Tags, Long>();
         for (PartitionReport report : reports) {
             report.peers().forEach((node, peer) -> {
@@ -218,7 +234,9 @@ final class SampledMeters {
             });
         }
         put(lag, worst);
-        sources.replicaMetrics.measuredMaxLag(worst.values().stream().reduce(0L, Math::max));
+        long largest = worst.values().stream().reduce(0L, Math::max);
+        sources.replicaMetrics.measuredMaxLag(largest);
+        return largest;
     }
 
     private static Tags labels(PartitionId partition, Set<PartitionId> labelled) {

@@ -31,6 +31,7 @@ import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
+import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.typed.Cluster;
@@ -51,6 +52,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     public static final String NAME = "joiner";
 
     private static final Duration TICK = Duration.ofMillis(100);
+    /** A member has only slow checks to make. */
+    private static final Duration TICK_AS_MEMBER = Duration.ofMillis(500);
+
     private static final long ASK_AGAIN_NANOS = Duration.ofMillis(500).toNanos();
     private static final long ASK_AS_MEMBER_NANOS = Duration.ofSeconds(2).toNanos();
     private static final long PROBE_AGAIN_NANOS = Duration.ofSeconds(2).toNanos();
@@ -133,6 +137,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     private final Address self;
     private final String remembered;
     private final SeedElection election;
+    private final TimerScheduler<Message> timers;
     private final Search search;
     /** The addresses whose probes are in progress. */
     private final Set<String> probing = new HashSet<>();
@@ -164,12 +169,13 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             context.setLoggerName(ClusterJoiner.class);
             timers.startTimerWithFixedDelay(Tick.INSTANCE, Duration.ZERO, TICK);
-            return new ClusterJoiner(context, node, search, known, view, isRemoved, listener);
+            return new ClusterJoiner(context, timers, node, search, known, view, isRemoved, listener);
         }));
     }
 
     private ClusterJoiner(
             ActorContext<Message> context,
+            TimerScheduler<Message> timers,
             NodeId node,
             Search search,
             Optional<KnownCluster> known,
@@ -177,6 +183,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             BooleanSupplier isRemoved,
             Listener listener) {
         super(context);
+        this.timers = timers;
         this.search = search;
         this.view = view;
         this.isRemoved = isRemoved;
@@ -319,6 +326,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             return this;
         }
         if (isMember()) {
+            if (!hasJoined) {
+                timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK_AS_MEMBER);
+            }
             hasJoined = true;
             if (now() - lastAsked > ASK_AS_MEMBER_NANOS && !hasMajority()) {
                 askAll();

@@ -46,6 +46,10 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private final Set<LocalReplica> inFlight = new HashSet<>();
 
+    // No replica needs another check until LocalReplicas.changes() differs from the first, or the time reaches the second.
+    private long checkedChanges = -1;
+    private long earliestExpiryMillis;
+
     public static Behavior<Command> create(
             LocalReplicas replicas, PartitionAccess partitions, SweeperSettings settings) {
         return Behaviors.setup(context ->
@@ -74,6 +78,12 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     }
 
     private Behavior<Command> onCheck() {
+        long changes = replicas.changes();
+        if (changes == checkedChanges && partitions.nowMillis() < earliestExpiryMillis) {
+            return this;
+        }
+        checkedChanges = changes;
+        earliestExpiryMillis = Long.MAX_VALUE;
         for (var replica : replicas.all()) {
             check(replica, partitions.nowMillis());
         }
@@ -85,11 +95,13 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     private void check(LocalReplica replica, long dueMillis) {
         try {
             long next = nextExpiryMillis(replica);
+            earliestExpiryMillis = Math.min(earliestExpiryMillis, next);
             replica.expiryLagMillis = Math.max(0, partitions.nowMillis() - next);
             if (next <= dueMillis && !inFlight.contains(replica)) {
                 waiting.add(replica);
             }
         } catch (StoreException failure) {
+            earliestExpiryMillis = 0;
             // The exception is expected if the replica was removed during the check.
             if (replicas.get(replica.id()) == replica) {
                 getContext()

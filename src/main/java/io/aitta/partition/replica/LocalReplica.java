@@ -209,7 +209,11 @@ public final class LocalReplica {
             isStarting = false;
         }
         boolean wasInGroup = isInGroup(status);
+        boolean isNew = newStatus == null || !newStatus.equals(status);
         status = newStatus;
+        if (isNew) {
+            node.changes.increment();
+        }
         if (wasInGroup && !isInGroup(newStatus)) {
             notifyProgress();
         }
@@ -261,6 +265,7 @@ public final class LocalReplica {
     }
 
     void notifyProgress() {
+        node.changes.increment();
         progressListeners.forEach(Runnable::run);
     }
 

@@ -43,6 +43,9 @@ public final class LocalReplicas {
     /** The bytes of the batches that replicas of this node have applied since it was started. */
     final LongAdder bytesApplied = new LongAdder();
 
+    /** See {@link #changes()}. */
+    final LongAdder changes = new LongAdder();
+
     private final HeapBudget heap;
 
     /** For the large entries of all primaries. */
@@ -192,6 +195,14 @@ public final class LocalReplicas {
         return writesOrdered.sum();
     }
 
+    /**
+     * A number that grows after any replica has been added or removed, has applied entries, or has changed its status.
+     * Periodic tasks use it to avoid visiting thousands of idle replicas.
+     */
+    public long changes() {
+        return changes.sum();
+    }
+
     /** Whether some partition that normally tolerates the loss of this node currently needs its vote for a majority. */
     public boolean isIndispensable(NodeId self, ClusterHealth health) {
         return replicas.values().stream()
@@ -233,6 +244,7 @@ public final class LocalReplicas {
 
     void add(LocalReplica replica) {
         replicas.put(replica.id(), replica);
+        changes.increment();
     }
 
     void remove(LocalReplica replica) {

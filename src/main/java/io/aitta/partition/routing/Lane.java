@@ -375,6 +375,11 @@ final class Lane {
         }
     }
 
+    /** Whether {@link #sweep} has nothing to do until the lane is changed. */
+    boolean isIdle() {
+        return queue.isEmpty() && batch == null && state == State.READY && waiters.isIdle();
+    }
+
     private static boolean isLate(QueuedWrite write, long nowNanos) {
         return write.hasDeadline() && write.deadlineNanos - nowNanos <= 0;
     }

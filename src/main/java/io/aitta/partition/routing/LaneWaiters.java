@@ -109,6 +109,11 @@ final class LaneWaiters {
         poll();
     }
 
+    /** See {@link Lane#isIdle}. */
+    boolean isIdle() {
+        return waiters.isEmpty() && acknowledgedBelow >= deliveredBelow;
+    }
+
     /** No further waiter has carried the acknowledgement. Canceling one that never existed does. */
     private void acknowledge(long below, long nowNanos) {
         isAcknowledging = true;

@@ -45,16 +45,20 @@ final class Lanes {
     final Placements placements;
     final Sender sender;
 
+    /** Asks for a call of {@link #sweep}. */
+    final Runnable sweepSoon;
+
     /** By the first partition of their table. */
     private final Map<PartitionId, TableLanes> tables = new ConcurrentHashMap<>();
 
     private final AtomicLong ids = new AtomicLong();
 
-    Lanes(NodeId self, NodeClock clock, Placements placements, Sender sender) {
+    Lanes(NodeId self, NodeClock clock, Placements placements, Sender sender, Runnable sweepSoon) {
         this.self = self;
         this.clock = clock;
         this.placements = placements;
         this.sender = sender;
+        this.sweepSoon = sweepSoon;
     }
 
     /** See {@link io.aitta.partition.replica.PartitionAccess#write}. */
@@ -103,7 +107,7 @@ final class Lanes {
         return tables.computeIfAbsent(write.partition().sibling(0), first -> new TableLanes(this, first));
     }
 
-    /** Enforces deadlines, and retries. Must be called periodically. */
+    /** Enforces deadlines, and retries. Must be called some time after each call of {@link #sweepSoon}. */
     void sweep() {
         Round.run(() -> tables.values().removeIf(table -> !table.sweep()));
     }

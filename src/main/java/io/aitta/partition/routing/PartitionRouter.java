@@ -31,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -63,6 +64,9 @@ public final class PartitionRouter implements PartitionAccess {
     /** Tells the router's actor to check the deadlines. */
     private record Sweep() {}
 
+    /** Tells the router's actor to start the timer for a {@link Sweep}. An idle node has no such timer. */
+    private record SweepSoon() {}
+
     private record NodeLost(NodeId node, String why) {}
 
     private final NodeId self;
@@ -77,6 +81,8 @@ public final class PartitionRouter implements PartitionAccess {
             new Coalescer<>(this::nowNanos, group -> sendRead(PendingRequest.KeyRead.merge(group)));
     private final Map<Long, PendingRequest> waiting = new ConcurrentHashMap<>();
     private final AtomicLong lastCorrelation = new AtomicLong();
+    /** Whether a sweep is to come that has not begun yet. The actor starts with one. */
+    private final AtomicBoolean isSweepScheduled = new AtomicBoolean(true);
     /** Null until the actor was started. */
     private volatile Requester.Local responses;
 
@@ -93,19 +99,21 @@ public final class PartitionRouter implements PartitionAccess {
         this.placements = placements;
         this.refs = refs;
         this.bulkReads = bulkReads;
-        this.lanes = new Lanes(self, replicas.clock(), placements, this::sendWrite);
+        this.lanes = new Lanes(self, replicas.clock(), placements, this::sendWrite, this::sweepSoon);
         replicas.onLost(this::nodeLost);
     }
 
     /** The actor that receives the responses. Start it once, and pass its reference to {@link #setResponseHandler}. */
     public Behavior<Replica.Response> behavior() {
         Behavior<Object> behavior = Behaviors.setup(context -> Behaviors.withTimers(timers -> {
-            timers.startTimerWithFixedDelay(new Sweep(), SWEEP);
+            timers.startSingleTimer(new Sweep(), SWEEP);
             return Behaviors.receiveMessage(message -> {
                 if (message instanceof Replica.Response response) {
                     take(response, context.getSystem().executionContext());
                 } else if (message instanceof NodeLost lost) {
                     abandonRequestsTo(lost.node(), lost.why());
+                } else if (message instanceof SweepSoon) {
+                    timers.startSingleTimer(new Sweep(), SWEEP);
                 } else {
                     sweep();
                 }
@@ -330,6 +338,7 @@ public final class PartitionRouter implements PartitionAccess {
         long correlation = lastCorrelation.incrementAndGet();
         request.sentTo = node;
         waiting.put(correlation, request);
+        sweepSoon();
         var local = node.equals(self) ? replicas.get(request.partition) : null;
         sender.send(correlation, local != null ? local.actor()::tell : refs.of(request.partition, node));
         if (!calls.isReachable(node)) {
@@ -480,7 +489,16 @@ public final class PartitionRouter implements PartitionAccess {
         }
     }
 
+    /** Must be called after work was added that has a deadline or may need a retry. */
+    private void sweepSoon() {
+        if (!isSweepScheduled.get() && isSweepScheduled.compareAndSet(false, true)) {
+            responses.actor().<Object>unsafeUpcast().tell(new SweepSoon());
+        }
+    }
+
     private void sweep() {
+        // First, so that work which this sweep does not see schedules the next one.
+        isSweepScheduled.set(false);
         stall().ifPresent(stall -> abandonRequestsTo(self, stall.reason()));
         long now = nowNanos();
 
@@ -490,6 +508,9 @@ public final class PartitionRouter implements PartitionAccess {
                         "no response from partition " + request.partition + " before the deadline"));
             }
         });
+        if (!waiting.isEmpty()) {
+            sweepSoon();
+        }
         lanes.sweep();
     }
 

@@ -48,6 +48,11 @@ final class TableLanes {
 
     /** Runs a change under the lock, and then its effects. */
     void change(Runnable change) {
+        apply(change);
+        node.sweepSoon.run();
+    }
+
+    private void apply(Runnable change) {
         List<Runnable> due = List.of();
         boolean hasReady;
         synchronized (this) {
@@ -145,10 +150,17 @@ final class TableLanes {
     /** Returns false if the table was dropped, and its lanes are closed. */
     boolean sweep() {
         boolean isGone = node.placements.isGone(first);
-        change(() -> {
+        apply(() -> {
             isClosed = isGone;
             List.copyOf(lanes.values()).forEach(isGone ? Lane::close : Lane::sweep);
         });
+        if (!isIdle()) {
+            node.sweepSoon.run();
+        }
         return !isGone;
+    }
+
+    private synchronized boolean isIdle() {
+        return lanes.values().stream().allMatch(Lane::isIdle);
     }
 }

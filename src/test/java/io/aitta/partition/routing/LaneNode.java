@@ -47,18 +47,28 @@ final class LaneNode implements Placements {
     private long cutUntilNanos;
     private boolean isDead;
 
+    private boolean isSweepScheduled = true;
+
     LaneNode(LaneWorld world, String name) {
         this.world = world;
         this.name = name;
         var clock = new NodeClock(world::nowMillis, world.time::nanos);
-        this.lanes = new Lanes(new NodeId(name), clock, this, this::send);
+        this.lanes = new Lanes(new NodeId(name), clock, this, this::send, this::sweepSoon);
         learn();
         world.within(50, this::sweep);
     }
 
     private void sweep() {
+        isSweepScheduled = false;
         lanes.sweep();
-        world.time.after(50 * MILLI, this::sweep);
+    }
+
+    /** As in {@link PartitionRouter}, the lanes get only the sweeps that they ask for. */
+    private void sweepSoon() {
+        if (!isSweepScheduled) {
+            isSweepScheduled = true;
+            world.time.after(50 * MILLI, this::sweep);
+        }
     }
 
     /** From now on the node sends nothing, and receives nothing. No primary is told. */

@@ -4,7 +4,10 @@ import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.config.Settings;
 import io.aitta.history.Operation;
+import io.aitta.orchestrator.OrchestratorSettings;
+import io.aitta.partition.replica.ReplicaSettings;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
@@ -41,6 +44,9 @@ import java.util.stream.IntStream;
  * Simulates a cluster with hundreds of partitions and its orchestrators, without sockets and in virtual time. The seed
  * determines everything. First there are random faults and admin commands. Then the faults end, and the cluster must
  * reach the state that the planner wants: the groups match the topology, and no node has leftover replicas.
+ *
+ * <p>A {@linkplain #measured measured} cluster has any size and the default settings, and only the faults that its test
+ * causes. It counts what they cost.
  */
 final class ClusterSimulation {
     static final int NODES = 5;
@@ -57,6 +63,9 @@ final class ClusterSimulation {
     final RaftConfig config;
     final Reconciler.Settings settings;
     final long maxSnapshotNanos;
+
+    /** Present if the cluster is measured. */
+    final Optional<SimControlPlane> measured;
 
     private final Trace trace;
     private final Map<NodeId, SimNode> nodes = new LinkedHashMap<>();
@@ -104,8 +113,30 @@ final class ClusterSimulation {
                 500 * Plan.MS,
                 true,
                 SplitSettings.MANUAL);
+        this.measured = Optional.empty();
         this.trouble = new ClusterTrouble(this);
         found(partitions);
+    }
+
+    private ClusterSimulation(long seed, Settings defaults) {
+        this.random = new SplittableRandom(seed);
+        this.bug = ClusterBug.NONE;
+        this.trace = null;
+        this.maxSnapshotNanos = MAX_SNAPSHOT_NANOS;
+        this.config = ReplicaSettings.read(defaults).replication();
+        var orchestration = OrchestratorSettings.from(defaults.config());
+        this.settings = orchestration.reconciler();
+        this.measured = Optional.of(new SimControlPlane(this, orchestration));
+        this.trouble = new ClusterTrouble(this);
+        troubled = false;
+    }
+
+    /** A cluster whose nodes have no replicas yet. {@link MeasuredCluster} drives it. */
+    static ClusterSimulation measured(long seed, List<NodeInfo> first) {
+        var world = new ClusterSimulation(seed, Settings.of(Map.of()));
+        first.forEach(info -> world.add(info.id()));
+        world.every(100 * Plan.MS, world::keepAnOrchestrator);
+        return world;
     }
 
     /** @throws AssertionError or RuntimeException if a promise is broken */
@@ -205,7 +236,7 @@ final class ClusterSimulation {
         }
     }
 
-    private String left() {
+    String left() {
         var up = new HashSet<NodeId>();
         var lost = new HashSet<NodeId>();
         topology.nodes().forEach(info -> (node(info.id()).isRunning() ? up : lost).add(info.id()));
@@ -243,7 +274,7 @@ final class ClusterSimulation {
         }
     }
 
-    private void every(long nanos, Runnable action) {
+    void every(long nanos, Runnable action) {
         scheduler.after(nanos, () -> {
             action.run();
             every(nanos, action);
@@ -267,6 +298,7 @@ final class ClusterSimulation {
     }
 
     void send(SimMember from, NodeId to, PeerMessage message) {
+        measured.ifPresent(plane -> plane.costs.sentRaft(from.id(), to, from.group.id, message));
         boolean isLost = troubled && random.nextInt(200) == 0;
         if (!isLost) {
             later(() -> {
@@ -325,7 +357,11 @@ final class ClusterSimulation {
 
     /** Submits a command that does not come from the reconciler. Any current orchestrator accepts it. */
     void submit(TopologyCommand command) {
-        later(() -> change(command));
+        if (measured.isPresent() && command instanceof TopologyCommand.ReportPrimaries news) {
+            measured.get().report(news.reports());
+        } else {
+            later(() -> change(command));
+        }
     }
 
     void change(TopologyCommand command) {
@@ -385,8 +421,14 @@ final class ClusterSimulation {
 
     void join() {
         NodeInfo info = info(nodes.size() + 1);
-        nodes.put(info.id(), new SimNode(this, info.id()));
+        add(info.id());
         submit(new TopologyCommand.RegisterNode(info));
+    }
+
+    /** Starts a node that the topology does not have yet. */
+    SimNode add(NodeId id) {
+        nodes.put(id, new SimNode(this, id));
+        return nodes.get(id);
     }
 
     SimGroup group(PartitionInfo partition) {

@@ -9,6 +9,7 @@ import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.balancer.Planner;
 import io.aitta.topology.reconciler.ClusterUsage;
 import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.Reconciler;
@@ -21,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
@@ -40,12 +42,17 @@ final class SimOrchestrator {
     private boolean hasEnded;
     private final int born;
     private Reconciler.Actions last;
+    // What the last decision was about.
+    private Topology decidedOn;
+    private Set<NodeId> decidedWith;
 
     SimOrchestrator(ClusterSimulation world, SimNode host) {
         this.world = world;
         this.host = host;
         this.born = host.crashes();
-        this.reconciler = new Reconciler(world.settings);
+        this.reconciler = new Reconciler(
+                world.settings,
+                (topology, conditions) -> timed(ClusterCosts.Work.PLANS, () -> Planner.plan(topology, conditions)));
         this.view = world.topology();
         this.firstOwnMove = world.bug == ClusterBug.FORGET_MOVES ? view.moves().begun() + 1 : 0;
         tickSoon();
@@ -96,8 +103,17 @@ final class SimOrchestrator {
         if (world.orchestrator() == this && world.reachesMeta(host)) {
             view = world.topology();
         }
-        last = reconciler.decide(
-                believed(), up(), Set.of(), ClusterUsage.UNKNOWN, reports, world.now(), world.now() / Plan.MS);
+        Set<NodeId> up = up();
+        if (world.measured.isPresent() && !isDecisionDue(up)) {
+            return;
+        }
+        decidedOn = view;
+        decidedWith = up;
+        world.measured.ifPresent(SimControlPlane::collectUsage);
+        last = timed(
+                ClusterCosts.Work.DECISIONS,
+                () -> reconciler.decide(
+                        believed(), up, Set.of(), ClusterUsage.UNKNOWN, reports, world.now(), world.now() / Plan.MS));
         reports.keySet().retainAll(last.watch());
         last.watch().forEach(this::ask);
         var writes = new ArrayList<>(last.writes());
@@ -106,6 +122,19 @@ final class SimOrchestrator {
             isWriting = true;
             world.later(() -> host.whenAwake(() -> write(writes)));
         }
+    }
+
+    /** As in {@code ReconcilerLoop}: after a change, a write or a report, and at the time that was asked for. */
+    private boolean isDecisionDue(Set<NodeId> up) {
+        return view != decidedOn
+                || !up.equals(decidedWith)
+                || !last.writes().isEmpty()
+                || !last.watch().isEmpty()
+                || world.now() >= last.wakeAtNanos();
+    }
+
+    private <T> T timed(ClusterCosts.Work kind, Supplier<T> work) {
+        return world.measured.isPresent() ? world.measured.get().costs.time(kind, work) : work.get();
     }
 
     private Set<NodeId> up() {
@@ -149,13 +178,15 @@ final class SimOrchestrator {
     }
 
     private void hear(PartitionReport report) {
+        world.measured.ifPresent(plane -> plane.costs.sentReport(report.primary(), report));
         PartitionReport heard =
                 world.bug == ClusterBug.TRUST_OLD_REPORTS ? report.withEpoch(new Epoch(Long.MAX_VALUE)) : report;
         reports.merge(report.partition(), heard, (old, now) -> old.term().isNewerThan(now.term()) ? old : now);
     }
 
     private void give(ReplicaCommand adminCommand, List<TopologyCommand> writes) {
-        Move move = view.moves().byPartition().get(adminCommand.partition());
+        Move move =
+                world.bug == ClusterBug.NONE ? null : view.moves().byPartition().get(adminCommand.partition());
         ReplicaCommand given = adminCommand;
         if (world.bug == ClusterBug.REMOVE_INSTEAD_OF_PROMOTE
                 && adminCommand instanceof ReplicaCommand.Promote
@@ -177,6 +208,7 @@ final class SimOrchestrator {
         }
         ReplicaCommand sent = given;
         world.trace("orders %s", sent);
+        world.measured.ifPresent(plane -> plane.costs.sentReport(host.id, sent));
         SimNode primary = world.node(adminCommand.primary());
         world.lately(() -> {
             if (world.areConnected(host.id, primary.id)) {
@@ -189,6 +221,10 @@ final class SimOrchestrator {
     private void write(List<TopologyCommand> commands) {
         isWriting = false;
         if (!world.reachesMeta(host)) {
+            return;
+        }
+        if (world.measured.isPresent()) {
+            world.measured.get().write(commands);
             return;
         }
         for (TopologyCommand command : commands) {

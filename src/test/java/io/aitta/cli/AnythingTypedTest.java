@@ -36,7 +36,7 @@ class AnythingTypedTest {
             Set.of("--follow", "--wait", "--help", "--endpoints", "--timeout", "--tls");
 
     private static final Pattern TRACE = Pattern.compile("internal error|Exception|\\tat ");
-    private static final Set<String> FILES = Set.of("FILE", "F", "DIR", "D");
+    private static final Set<String> FILES = Set.of("FILE", "F", "DIR", "D", "DATA_DIR", "LOCATION");
 
     private static final List<String> WORDS = List.of(
             "a",

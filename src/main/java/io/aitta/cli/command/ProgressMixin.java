@@ -1,6 +1,8 @@
 package io.aitta.cli.command;
 
+import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.ProgressDisplay;
+import io.aitta.cli.text.TimeLeft;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.function.Supplier;
@@ -9,22 +11,29 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.Spec.Target;
 
-/** The option to show the progress of a long-running command, such as a backup. A terminal always shows it. */
+/**
+ * Shows the progress of a long-running command, such as a backup, and the time that is left. A terminal always shows
+ * it. A log gets a line every minute, or with the option every second. Must not be used concurrently.
+ */
 public final class ProgressMixin {
     private static final int BAR_WIDTH = 24;
     private static final double MIB = 1 << 20;
+    private static final long LOG_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
 
     @Spec(Target.MIXEE)
     private CommandSpec spec;
 
-    @Option(names = "--progress", description = "Show the progress on stderr, even if it is not a terminal.")
+    @Option(names = "--progress", description = "Show the progress on stderr every second, even if it is no terminal.")
     private boolean requested;
 
+    private final TimeLeft timeLeft = new TimeLeft();
     private long startNanos;
+    private long loggedNanos;
 
     /** Starts the clock for {@link #elapsed} and for the rates. */
     public void start() {
         startNanos = System.nanoTime();
+        loggedNanos = startNanos;
     }
 
     /** Shows the progress as if the option were given. */
@@ -52,9 +61,21 @@ public final class ProgressMixin {
 
     /** Like {@link #update(long, long, long, long)}, with any line of text after the bar. */
     public void update(long done, long total, Supplier<String> text) {
+        long now = System.nanoTime();
+        timeLeft.record(done, now);
         if (isEnabled()) {
-            command().progress().showThrottled(() -> bar(done, total) + text.get() + "\n");
+            command().progress().showThrottled(() -> line(done, total, text.get()));
+        } else if (now - loggedNanos >= LOG_INTERVAL_NANOS) {
+            loggedNanos = now;
+            command().progress().show(line(done, total, text.get()));
         }
+    }
+
+    private String line(long done, long total, String text) {
+        String left = timeLeft.until(total)
+                .map(time -> Durations.format(time) + " left  ")
+                .orElse("");
+        return bar(done, total) + left + text + "\n";
     }
 
     /** Shows the final totals. */

@@ -261,6 +261,11 @@ public final class AittaTable {
         return setAll(entries, KeyValue.newBuilder().setTimeToLiveMillis(Millis.of("a time to live", timeToLive)));
     }
 
+    /** Writes multiple entries like {@link #multiSet(List)}, but they never expire, whatever the table's default is. */
+    public AittaFuture<List<WriteOutcome>> multiSetNeverExpiring(List<Map.Entry<ByteString, ByteString>> entries) {
+        return setAll(entries, KeyValue.newBuilder().setTimeToLiveMillis(0));
+    }
+
     /** @param message a builder that is reused for each entry */
     private AittaFuture<List<WriteOutcome>> setAll(
             List<Map.Entry<ByteString, ByteString>> entries, KeyValue.Builder message) {

@@ -135,6 +135,13 @@ class LauncherTest {
     }
 
     @Test
+    void aCommandThatMovesDataInBulkGetsC2() throws Exception {
+        assertThat(run(Map.of(), "-t", "users", "import", "users.jsonl").text)
+                .contains("java: -Xmx1g\n")
+                .doesNotContain("TieredStopAtLevel");
+    }
+
+    @Test
     void aCommandRecordsItsClassesUntilThereIsACdsArchive() throws Exception {
         Path archive = home.resolve("target/aitta-commands.jsa");
         assertThat(run(Map.of(), "get").text)

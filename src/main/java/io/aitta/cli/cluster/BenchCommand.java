@@ -25,7 +25,6 @@ import io.aitta.client.ScanOptions;
 import io.aitta.proto.v1.DescribeTableRequest;
 import java.time.Duration;
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -176,13 +175,15 @@ final class BenchCommand extends CliCommand {
 
     private int measure(BenchOutput output, AittaTable table) throws InterruptedException {
         BenchPlan plan = output.plan();
-        Consumer<BenchReport.IntervalReport> live =
-                progress.isEnabled() ? second -> progress().println(output.line(second)) : second -> {};
         var scans = ordered ? ScanOptions.DEFAULT.ordered() : ScanOptions.DEFAULT;
-        var bench = new Bench(BenchStore.of(table, scans), plan, live);
+        var bench = new Bench(BenchStore.of(table, scans), plan, second -> show(output, second));
+        progress.start();
         try (var interrupts = InterruptHandler.onCtrlC(bench::stop)) {
-            if ((load == null ? plan.workload().isReading() : load) && !bench.load()) {
-                throw CommandException.rejected("stopped while keys were loaded; nothing was measured");
+            if (load == null ? plan.workload().isReading() : load) {
+                if (!bench.load()) {
+                    throw CommandException.rejected("stopped while keys were loaded; nothing was measured");
+                }
+                progress.finish(keys, keys * valueSize);
             }
             BenchReport report = bench.run();
             int status = print(() -> output.text(report), () -> output.json(report));
@@ -194,6 +195,14 @@ final class BenchCommand extends CliCommand {
                 throw CommandException.rejected("no operation succeeded");
             }
             return status;
+        }
+    }
+
+    private void show(BenchOutput output, BenchReport.IntervalReport second) {
+        if (second.phase() == BenchReport.Phase.LOAD) {
+            progress.update(second.done(), second.done() * valueSize, second.done(), keys);
+        } else if (progress.isEnabled()) {
+            progress().println(output.line(second));
         }
     }
 

@@ -23,24 +23,19 @@ record BenchOutput(BenchPlan plan, String table, String transport) {
         return error.endsWith(" WRONG_VALUE") || error.endsWith(" LOST");
     }
 
+    /** Formats a second of the warm-up or of the measurement. */
     String line(IntervalReport second) {
-        String what =
-                switch (second.phase()) {
-                    case LOAD -> "load   ";
-                    case WARM_UP -> "warm-up";
-                    case RUN -> "run    ";
-                };
-        var line = new StringBuilder(
-                text("%s %5.0f s  %,10.0f/s  %,12d done", what, second.seconds(), second.perSecond(), second.done()));
-        if (second.phase() != Phase.LOAD) {
-            var latencies = second.latencies();
-            line.append(text(
-                    "  p50 %,d us  p99 %,d us  max %,d us  %,d errors",
-                    latencies.p50(), latencies.p99(), latencies.max(), second.errors()));
-        } else {
-            line.append(text(" of %,d", plan.keys()));
-        }
-        return line.toString();
+        var latencies = second.latencies();
+        return text(
+                "%s %5.0f s  %,10.0f/s  %,12d done  p50 %,d us  p99 %,d us  max %,d us  %,d errors",
+                second.phase() == Phase.WARM_UP ? "warm-up" : "run    ",
+                second.seconds(),
+                second.perSecond(),
+                second.done(),
+                latencies.p50(),
+                latencies.p99(),
+                latencies.max(),
+                second.errors());
     }
 
     String text(BenchReport report) {

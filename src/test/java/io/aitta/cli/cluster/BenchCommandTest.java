@@ -73,9 +73,9 @@ class BenchCommandTest extends SingleNodeFixture {
     @Test
     void readsLoadTheKeysFirstUnlessToldNotTo() throws Exception {
         proxied.runLine("bench --workload read" + BRIEF);
-        assertThat(proxy.received(SetRequest.class)).hasSize(50);
+        assertThat(keysWritten()).isEqualTo(50);
         proxied.runLine("bench --workload read --no-load --consistency eventual" + BRIEF);
-        assertThat(proxy.received(SetRequest.class)).hasSize(50);
+        assertThat(keysWritten()).isEqualTo(50);
         assertThat(proxy.received(GetRequest.class)).last().satisfies(got -> assertThat(
                         ((GetRequest) got.request()).getConsistency())
                 .isEqualTo(ReadConsistency.READ_CONSISTENCY_EVENTUAL));
@@ -85,6 +85,13 @@ class BenchCommandTest extends SingleNodeFixture {
         assertThat(empty.get("missing").asLong())
                 .isEqualTo(empty.get("operations").asLong())
                 .isPositive();
+    }
+
+    private int keysWritten() {
+        return proxy.received(SetRequest.class).size()
+                + proxy.received(MultiSetRequest.class).stream()
+                        .mapToInt(got -> ((MultiSetRequest) got.request()).getEntriesCount())
+                        .sum();
     }
 
     @Test

@@ -27,9 +27,11 @@ import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.User;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /** The cluster that a backup is restored to. Thread-safe; throws {@link AittaException}. */
@@ -77,14 +79,20 @@ public interface RestoreTarget {
     /** Creates a user with its current token. Succeeds if exactly this user exists. */
     void createUser(User user);
 
-    /**
-     * A target backed by a client, which the caller must close.
-     *
-     * @param deadline the deadline of each call
-     */
-    record ClientTarget(AittaClient client, Duration deadline) implements RestoreTarget {
+    /** A target backed by a client, which the caller must close. */
+    final class ClientTarget implements RestoreTarget {
         /** The timeout for table-wide calls, which take longer with many partitions. */
         private static final Duration LONG = Duration.ofSeconds(60);
+
+        private final AittaClient client;
+        private final Duration deadline;
+        private final Map<String, RowWriter> writers = new ConcurrentHashMap<>();
+
+        /** @param deadline the deadline of each call */
+        public ClientTarget(AittaClient client, Duration deadline) {
+            this.client = client;
+            this.deadline = deadline;
+        }
 
         @Override
         public Optional<Table> table(String name) {
@@ -184,10 +192,11 @@ public interface RestoreTarget {
 
         @Override
         public CompletionStage<Boolean> write(String table, Row row, OptionalLong expiresAtMillis) {
-            var into = client.table(table).withDeadline(deadline);
+            var writer = writers.computeIfAbsent(
+                    table, name -> new RowWriter(client.table(name).withDeadline(deadline), false, false));
             return expiresAtMillis.isPresent()
-                    ? RowWriter.writeExpiringAt(into, row, expiresAtMillis.getAsLong())
-                    : RowWriter.write(into, row, false);
+                    ? writer.writeExpiringAt(row, expiresAtMillis.getAsLong())
+                    : writer.write(row);
         }
 
         @Override

@@ -22,9 +22,6 @@ import java.util.function.Consumer;
  * thread.
  */
 public final class Bench {
-    /** The maximum number of writes in flight while keys are loaded. */
-    private static final int MAX_LOADING = 256;
-
     private static final int LOADING_TRIES = 5;
 
     private final BenchStore store;
@@ -54,7 +51,8 @@ public final class Bench {
      */
     public boolean load() throws InterruptedException {
         var payloads = new Payloads(plan.valueBytes());
-        var capacity = new Semaphore(MAX_LOADING);
+        int window = store.loadWindow(plan.valueBytes());
+        var capacity = new Semaphore(window);
         var failure = new AtomicReference<AittaException>();
         long begin = System.nanoTime();
         long last = begin;
@@ -63,7 +61,7 @@ public final class Bench {
         boolean complete = false;
         while (!complete && failure.get() == null && stopped.getCount() > 0) {
             // After the last write has started, acquire all permits to wait for completion.
-            int wanted = begun < plan.keys() ? 1 : MAX_LOADING;
+            int wanted = begun < plan.keys() ? 1 : window;
             if (capacity.tryAcquire(wanted, 1, TimeUnit.SECONDS)) {
                 complete = begun == plan.keys();
                 if (!complete) {
@@ -72,7 +70,7 @@ public final class Bench {
             }
             long now = System.nanoTime();
             if (!complete && now - last >= TimeUnit.SECONDS.toNanos(1)) {
-                long done = begun - MAX_LOADING + capacity.availablePermits();
+                long done = begun - window + capacity.availablePermits();
                 double rate = (done - before) / ((now - last) / 1e9);
                 seconds.accept(new IntervalReport(Phase.LOAD, (now - begin) / 1e9, done, rate, null, 0));
                 last = now;
@@ -88,7 +86,7 @@ public final class Bench {
     /** Writes one key. It retries even if the outcome is unknown, because it writes the same value. */
     private void load(long number, Payloads payloads, Semaphore capacity, AtomicReference<AittaException> failure) {
         ByteString value = payloads.value(number, ThreadLocalRandom.current().nextLong());
-        WriteWindow.attempt(() -> store.set(Payloads.key(number), value).thenApply(done -> true), LOADING_TRIES)
+        WriteWindow.attempt(() -> store.load(Payloads.key(number), value).thenApply(done -> true), LOADING_TRIES)
                 .whenComplete((done, failed) -> {
                     if (failed != null) {
                         failure.set(AittaException.of(failed));

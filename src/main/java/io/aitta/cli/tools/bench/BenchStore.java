@@ -1,6 +1,7 @@
 package io.aitta.cli.tools.bench;
 
 import com.google.protobuf.ByteString;
+import io.aitta.cli.tools.transfer.SetBatcher;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Condition;
@@ -38,6 +39,16 @@ public interface BenchStore {
 
     CompletionStage<List<WriteOutcome>> multiSet(List<Map.Entry<ByteString, ByteString>> entries);
 
+    /** Writes a key like {@link #set}, before the measurement. The store may combine it with other such writes. */
+    default CompletionStage<?> load(ByteString key, ByteString value) {
+        return set(key, value);
+    }
+
+    /** The maximum number of calls of {@link #load} in flight, with values of this size. */
+    default int loadWindow(int valueBytes) {
+        return 256;
+    }
+
     /** Adapts {@code table}, keeping its deadline and consistency settings. */
     static BenchStore of(AittaTable table) {
         return of(table, ScanOptions.DEFAULT);
@@ -46,6 +57,21 @@ public interface BenchStore {
     /** As above, with options for the scans. */
     static BenchStore of(AittaTable table, ScanOptions scans) {
         return new BenchStore() {
+            private static final int LOAD_WINDOW_BYTES = 4 << 20;
+            private static final int MAX_LOAD_WINDOW = 4_096;
+
+            private final SetBatcher batcher = new SetBatcher(this::set, this::multiSet);
+
+            @Override
+            public CompletionStage<?> load(ByteString key, ByteString value) {
+                return batcher.set(key, value);
+            }
+
+            @Override
+            public int loadWindow(int valueBytes) {
+                return Math.min(MAX_LOAD_WINDOW, 2 + LOAD_WINDOW_BYTES / Math.max(1, valueBytes));
+            }
+
             @Override
             public CompletionStage<Optional<VersionedValue>> get(ByteString key) {
                 return table.get(key);

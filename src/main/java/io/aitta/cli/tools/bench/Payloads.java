@@ -15,21 +15,26 @@ final class Payloads {
 
     private static final int STARTS = 1 << 16;
 
-    private final int valueBytes;
+    /** The distance between two starts. Values then seldom overlap, so that no compression shrinks them. */
+    private static final int STRIDE_BYTES = 128;
+
     /**
      * Random bytes that values are sliced from. The pool grows when a longer value is read; existing bytes never
      * change.
      */
-    private volatile byte[] pool;
+    private static volatile byte[] pool = new byte[0];
+
+    private final int valueBytes;
 
     /** @param valueBytes 0 or more; values that can be checked have at least {@link #HEADER_BYTES} */
     Payloads(int valueBytes) {
         this.valueBytes = valueBytes;
-        this.pool = pool(valueBytes);
+        poolFor(valueBytes);
     }
 
     private static byte[] pool(int valueBytes) {
-        var bytes = ByteBuffer.allocate((valueBytes + STARTS + Long.BYTES) & -Long.BYTES);
+        // A whole number of mebibytes, so that the pool seldom has to grow.
+        var bytes = ByteBuffer.allocate((valueBytes + STARTS * STRIDE_BYTES + (1 << 20)) & -(1 << 20));
         var random = new SplittableRandom(0x61697474);
         while (bytes.hasRemaining()) {
             bytes.putLong(random.nextLong());
@@ -51,7 +56,7 @@ final class Payloads {
         // The bytes of a pool never change, so they need not be copied.
         return header == valueBytes
                 ? head
-                : head.concat(UnsafeByteOperations.unsafeWrap(pool, start(stamp), valueBytes - header));
+                : head.concat(UnsafeByteOperations.unsafeWrap(poolFor(valueBytes), start(stamp), valueBytes - header));
     }
 
     /** Returns whether the value was generated for this key, by this or another run. */
@@ -69,12 +74,12 @@ final class Payloads {
     }
 
     private static int start(long stamp) {
-        return (int) (stamp & (STARTS - 1));
+        return (int) (stamp & (STARTS - 1)) * STRIDE_BYTES;
     }
 
-    private byte[] poolFor(int bytes) {
+    private static byte[] poolFor(int bytes) {
         byte[] current = pool;
-        if (current.length < bytes + STARTS) {
+        if (current.length < bytes + STARTS * STRIDE_BYTES) {
             current = pool(bytes);
             pool = current;
         }

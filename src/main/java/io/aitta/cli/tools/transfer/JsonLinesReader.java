@@ -16,10 +16,18 @@ final class JsonLinesReader implements RowReader {
      * The maximum line length, enough for the largest value in base64. Without a limit, a file with no newlines could
      * exhaust the heap.
      */
-    private static final int MAX_CHARACTERS = SizeLimits.MAX_REQUEST;
+    private static final int MAX_CHARACTERS = SizeLimits.MAX_REQUEST / 2;
+
+    private static final int READ_CHARACTERS = 8_192;
 
     private final BufferedReader in;
     private long line;
+
+    /** The characters from {@link #start} to {@link #end} were read from the file, and not parsed yet. */
+    private char[] buffer = new char[16 * READ_CHARACTERS];
+
+    private int start;
+    private int end;
 
     JsonLinesReader(InputStream in) {
         this.in = RowFormat.utf8(in);
@@ -27,37 +35,64 @@ final class JsonLinesReader implements RowReader {
 
     @Override
     public Row next() throws IOException {
-        String text;
-        do {
-            text = readLine();
-            if (text == null) {
-                return null;
-            }
+        for (int length = readLine(); length >= 0; length = readLine()) {
+            int from = start;
+            start = Math.min(end, from + length + 1);
             line++;
-        } while (text.isBlank());
-        return parse(text);
+            if (!isBlank(from, length)) {
+                return parse(buffer, from, length);
+            }
+        }
+        return null;
     }
 
-    /** Reads up to the next newline; null at the end. Other line breaks are allowed within JSON. */
-    private String readLine() throws IOException {
-        int c = in.read();
-        if (c < 0) {
-            return null;
-        }
-        var text = new StringBuilder();
-        for (; c >= 0 && c != '\n'; c = in.read()) {
-            if (text.length() == MAX_CHARACTERS) {
+    /** Returns the length of the line at {@link #start}; -1 at the end. Other line breaks are allowed within JSON. */
+    private int readLine() throws IOException {
+        int length = 0;
+        do {
+            char[] characters = buffer;
+            for (int i = start + length; i < end; i++) {
+                if (characters[i] == '\n') {
+                    return i - start;
+                }
+            }
+            length = end - start;
+            if (length > MAX_CHARACTERS) {
                 throw new IOException("a line has more than " + MAX_CHARACTERS + " characters");
             }
-            text.append((char) c);
-        }
-        return text.toString();
+        } while (readMore());
+        return length == 0 ? -1 : length;
     }
 
-    private static Row parse(String text) throws IOException {
+    /** Returns false at the end of the file. */
+    private boolean readMore() throws IOException {
+        if (buffer.length - end < READ_CHARACTERS) {
+            int length = end - start;
+            int capacity = Math.min(MAX_CHARACTERS, length + length / 2) + READ_CHARACTERS;
+            char[] next = capacity > buffer.length ? new char[capacity] : buffer;
+            System.arraycopy(buffer, start, next, 0, length);
+            buffer = next;
+            start = 0;
+            end = length;
+        }
+        int count = in.read(buffer, end, READ_CHARACTERS);
+        end += Math.max(0, count);
+        return count >= 0;
+    }
+
+    private boolean isBlank(int from, int length) {
+        for (int i = from; i < from + length; i++) {
+            if (!Character.isWhitespace(buffer[i])) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private static Row parse(char[] text, int from, int length) throws IOException {
         Map<String, String> fields = new HashMap<>();
         boolean hasElements = false;
-        try (JsonParser json = RowFormat.JSON_FACTORY.createParser(text)) {
+        try (JsonParser json = RowFormat.JSON_FACTORY.createParser(text, from, length)) {
             if (json.nextToken() != JsonToken.START_OBJECT) {
                 throw new Row.InvalidRowException("not a JSON object");
             }

@@ -19,7 +19,9 @@ import java.util.function.Predicate;
  * @param <O> the origin of a row, such as its line or its key. Consecutive rows with equal origins count, and fail, as one
  */
 public final class Pump<O> {
-    static final int MAX_ROWS = 512;
+    /** The maximum number of rows in flight. */
+    public static final int MAX_ROWS = 2_048;
+
     static final int TRIES = 5;
 
     @FunctionalInterface

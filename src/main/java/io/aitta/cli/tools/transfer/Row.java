@@ -47,7 +47,10 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
 
     /** The size of the key and the elements. */
     public long contentBytes() {
-        return key.size() + items().mapToLong(ByteString::size).sum();
+        return key.size()
+                + (isString()
+                        ? value().size()
+                        : items().mapToLong(ByteString::size).sum());
     }
 
     /** The size of the string, or of the largest name or value of an element. */
@@ -78,7 +81,11 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
 
     /** The approximate size of the row in memory. */
     public long bytes() {
-        return key.size() + elements.stream().mapToLong(Element::bytes).sum() + 48;
+        long bytes = key.size() + 48;
+        for (Element element : elements) {
+            bytes += element.bytes();
+        }
+        return bytes;
     }
 
     /** Returns the encoding of bytes in a text file: utf-8 if they are valid UTF-8, otherwise base64. */

@@ -40,7 +40,7 @@ public final class RowWriter implements Pump.Sink<Object> {
     private static final int MAX_VALUE_BYTES = SizeLimits.MAX_REQUEST / 4;
 
     /** More than the rows in flight. */
-    private static final int REMEMBERED_KEYS = 2_048;
+    private static final int REMEMBERED_KEYS = 4 * Pump.MAX_ROWS;
 
     /**
      * @param mayBeOwn whether an earlier attempt may have created the key
@@ -51,6 +51,7 @@ public final class RowWriter implements Pump.Sink<Object> {
     private final AittaTable table;
     private final boolean ifAbsent;
     private final boolean resumed;
+    private final SetBatcher strings;
     private final Cache<ByteString, Attempt> attempts = CacheBuilder.newBuilder()
             .concurrencyLevel(1)
             .maximumSize(REMEMBERED_KEYS)
@@ -61,12 +62,14 @@ public final class RowWriter implements Pump.Sink<Object> {
         this.table = table;
         this.ifAbsent = ifAbsent;
         this.resumed = resumed;
+        var neverExpiring = SetOptions.DEFAULT.neverExpiring();
+        strings = new SetBatcher((key, value) -> table.set(key, value, neverExpiring), table::multiSetNeverExpiring);
     }
 
     @Override
     public CompletionStage<Boolean> write(Object origin, Row row) {
         if (row.isString()) {
-            return write(table, row, ifAbsent);
+            return write(row);
         }
         var last = attempts.getIfPresent(row.key());
         if (row.offset() > 0 && (last == null ? ifAbsent : !last.written && last.offset != row.offset())) {
@@ -88,17 +91,19 @@ public final class RowWriter implements Pump.Sink<Object> {
     /** A later row of a hash creates the key if it is missing, which must not prolong its life. */
     private CompletionStage<Boolean> writeAfter(Row row, long elapsedMillis) {
         if (row.offset() == 0 || row.remainingMillis().isEmpty()) {
-            return write(table, row, ifAbsent);
+            return write(row);
         }
         long left = row.remainingMillis().getAsLong() - elapsedMillis;
-        return left <= 0 ? CompletableFuture.completedStage(false) : write(table, row.expiringAfter(left), ifAbsent);
+        return left <= 0 ? CompletableFuture.completedStage(false) : write(row.expiringAfter(left));
     }
 
     /** Writes one row, which is idempotent. The result is false if its key was kept, or has expired since its first row. */
-    public static CompletionStage<Boolean> write(AittaTable table, Row row, boolean ifAbsent) {
+    public CompletionStage<Boolean> write(Row row) {
         long millis = row.remainingMillis().orElse(0);
         if (row.isString() && row.value().size() > MAX_VALUE_BYTES) {
             return tooLarge(row.value().size());
+        } else if (row.isString() && millis == 0 && !ifAbsent) {
+            return strings.set(row.key(), row.value()).thenApply(written -> true);
         } else if (row.isString()) {
             var options = millis == 0
                     ? SetOptions.DEFAULT.neverExpiring()
@@ -110,12 +115,12 @@ public final class RowWriter implements Pump.Sink<Object> {
     }
 
     /**
-     * Like {@link #write(AittaTable, Row, boolean)}, with an expiry time that does not depend on when the write arrives.
+     * Like {@link #write(Row)}, with an expiry time that does not depend on when the write arrives.
      *
      * @param row without a time to live
      * @param millis in Unix milliseconds, by the cluster's clock
      */
-    public static CompletionStage<Boolean> writeExpiringAt(AittaTable table, Row row, long millis) {
+    public CompletionStage<Boolean> writeExpiringAt(Row row, long millis) {
         if (row.isString()) {
             return execute(
                             table,

@@ -21,7 +21,8 @@ import java.util.function.Supplier;
  * @param <T> the result of a write
  */
 public final class WriteWindow<T> {
-    private static final long MAX_BYTES = 16L << 20;
+    /** Nodes that slow their writers down still take this much in 2 s, which is well within the deadline of a call. */
+    private static final long MAX_BYTES = 8L << 20;
     /** The rejections that are worth a backoff. For others, it would only delay every write in the window. */
     private static final Set<ErrorReason> TOO_FAST = Set.of(ErrorReason.QUOTA_EXCEEDED, ErrorReason.OVERLOADED);
 

@@ -3,6 +3,10 @@ package io.aitta.cli.tools.bench;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import java.util.Random;
+import java.util.stream.IntStream;
+import net.jpountz.lz4.LZ4Factory;
+import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
@@ -32,6 +36,17 @@ class PayloadsTest {
         // The lowest 16 bits of the stamp choose one of 65,536 contents. A change of the higher bits is not detected.
         boolean onlyTheStamp = at >= Long.BYTES && at < Payloads.HEADER_BYTES - 2;
         assertThat(payloads.isOf(5, ByteString.copyFrom(bytes))).isEqualTo(onlyTheStamp);
+    }
+
+    @Example
+    void consecutiveValuesDoNotCompress() {
+        var payloads = new Payloads(4_000);
+        var random = new Random(1);
+        var values = IntStream.range(0, 64)
+                .mapToObj(number -> payloads.value(number, random.nextLong()))
+                .reduce(ByteString.EMPTY, ByteString::concat);
+        byte[] compressed = LZ4Factory.safeInstance().fastCompressor().compress(values.toByteArray());
+        assertThat(compressed.length).isGreaterThan(values.size() * 95 / 100);
     }
 
     @Property(tries = 20)

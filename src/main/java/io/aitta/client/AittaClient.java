@@ -5,6 +5,7 @@ import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Topology;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -143,7 +144,14 @@ public final class AittaClient implements AutoCloseable {
      * @param after the end position of an earlier backup: only later changes are read; empty to read everything
      */
     public PartitionStream readPartition(String table, int partition, Optional<BackupPosition> after) {
-        return new PartitionStream(transport, router, table, partition, after);
+        var request = ReadPartitionRequest.newBuilder().setTable(table).setPartition(partition);
+        after.ifPresent(request::setAfter);
+        return readPartition(request.build());
+    }
+
+    /** As above, with all fields of the request. They allow reading a large partition in several streams. */
+    public PartitionStream readPartition(ReadPartitionRequest request) {
+        return new PartitionStream(transport, router, request);
     }
 
     /** The unary methods of the service {@code aitta.v1.Backup}, which behave as those of {@link #admin}. */

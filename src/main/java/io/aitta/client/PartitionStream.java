@@ -3,7 +3,6 @@ package io.aitta.client;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.BackupGrpc;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
@@ -21,7 +20,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class PartitionStream implements AutoCloseable {
     /** The maximum number of records that are read ahead. */
-    private static final int WINDOW = 4;
+    private static final int WINDOW = 8;
 
     /** Either a record or the end of the stream; exactly one field is non-null. */
     private record Arrival(BackupRecord record, AittaException end) {}
@@ -32,15 +31,13 @@ public final class PartitionStream implements AutoCloseable {
     private final ClientCall<?, ?> stream;
     private boolean ended;
 
-    PartitionStream(Transport transport, Router router, String table, int partition, Optional<BackupPosition> after) {
+    PartitionStream(Transport transport, Router router, ReadPartitionRequest request) {
         this.router = router;
-        this.node = router.pick(table, partition);
-        var request = ReadPartitionRequest.newBuilder().setTable(table).setPartition(partition);
-        after.ifPresent(request::setAfter);
+        this.node = router.pick(request.getTable(), request.getPartition());
         this.stream = transport.open(
                 node,
                 BackupGrpc.getReadPartitionMethod(),
-                request.build(),
+                request,
                 new Transport.StreamObserver<BackupRecord>() {
                     @Override
                     public void next(BackupRecord record) {

@@ -23,6 +23,8 @@ public enum Feature {
 
     /** A table that follows a Redis server has its position in the apply state, and no longer in a key. */
     FOLLOWING_STATE(2),
+    /** Backup format 5: a partition is read and stored in segments, which are compressed with LZ4. */
+    BACKUP_SEGMENTS(2),
     /** {@code RedisQuery} in broadcasts, by which CLIENT LIST, PUBSUB CHANNELS, WAIT and others cover all nodes. */
     REDIS_QUERIES(2),
     /** A scan may begin at a random key of a bucket, by which RANDOMKEY reaches every key of a large table. */

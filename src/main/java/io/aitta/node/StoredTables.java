@@ -14,6 +14,7 @@ import io.aitta.proto.v1.BackupEvents;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.User;
@@ -52,7 +53,7 @@ public final class StoredTables implements AutoCloseable {
     private StoredTables(RocksStore store, io.aitta.topology.Topology known) {
         this.store = store;
         this.users = known.users();
-        topology.setClusterId(known.clusterId());
+        topology.setClusterId(known.clusterId()).setClusterVersion(known.knownClusterVersion());
         known.tables().stream().filter(table -> !table.name().startsWith("_")).forEach(this::add);
     }
 
@@ -111,24 +112,27 @@ public final class StoredTables implements AutoCloseable {
         return Instant.ofEpochMilli(newestMillis);
     }
 
-    /** Starts to read a partition of {@link #topology}. */
-    public Records read(Table table, int partition) {
-        var id = new PartitionId(table.getName(), table.getCreatedEpoch(), partition);
-        return new Records(id, reading(() -> store.replica(id).view()));
+    /** Starts to read a partition of {@link #topology}, with the request's {@code cursor} and {@code max_bytes}. */
+    public Records read(Table table, ReadPartitionRequest request) {
+        var id = new PartitionId(table.getName(), table.getCreatedEpoch(), request.getPartition());
+        return new Records(id, request, reading(() -> store.replica(id).view()));
     }
 
     /** The records of a full backup of one partition. Not thread-safe. */
     public static final class Records implements AutoCloseable {
         private final PartitionId id;
         private final ReplicaStore.View view;
+        private long bytesLeft;
         private boolean hasBegun;
         private boolean hasMoreRows = true;
         private ByteString after;
         private long events;
 
-        private Records(PartitionId id, ReplicaStore.View view) {
+        private Records(PartitionId id, ReadPartitionRequest request, ReplicaStore.View view) {
             this.id = id;
             this.view = view;
+            this.bytesLeft = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
+            this.after = request.getCursor().isEmpty() ? null : request.getCursor();
         }
 
         /** The begin, then any number of events, then the end. */
@@ -138,14 +142,16 @@ public final class StoredTables implements AutoCloseable {
                 hasBegun = true;
                 record.setBegin(BackupBegin.newBuilder()
                         .setWhole(true)
+                        .setContinued(after != null)
                         .setTableEpoch(id.tableEpoch())
                         .setPartition(id.partition()));
-            } else if (hasMoreRows) {
+            } else if (hasMoreRows && bytesLeft > 0) {
                 var page = reading(() -> view.everything(after, RECORD_ROWS, RECORD_BYTES));
                 after = page.next();
                 hasMoreRows = after != null;
                 record.setEvents(BackupEvents.newBuilder().addAllEvents(RowEvents.of(page.rows())));
                 events += record.getEvents().getEventsCount();
+                bytesLeft -= record.getEvents().getSerializedSize();
             } else {
                 record.setEnd(end());
             }
@@ -163,6 +169,7 @@ public final class StoredTables implements AutoCloseable {
                     .setTimestampMillis(state.getTimestampMillis())
                     .setFirstSlot(slots.first())
                     .setLastSlot(slots.last())
+                    .setCursor(hasMoreRows ? after : ByteString.EMPTY)
                     .setEvents(events);
         }
 

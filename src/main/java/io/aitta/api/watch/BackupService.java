@@ -5,10 +5,11 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.ScriptRegistry;
+import io.aitta.common.Feature;
+import io.aitta.kv.RowLayout;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Backup;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ListScriptsRequest;
@@ -16,7 +17,6 @@ import io.aitta.proto.v1.ListScriptsResponse;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoreScriptResponse;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
@@ -46,15 +46,34 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
                             + "; there is no " + Integer.toUnsignedString(request.getPartition()));
         }
         var id = table.id(request.getPartition());
-        var after = request.hasAfter() ? Optional.of(request.getAfter()) : Optional.<BackupPosition>empty();
+        checkSegmentFields(request, table.clusterVersion());
         return Source.unfoldResourceAsync(
                 () -> CompletableFuture.completedFuture(
-                        new PartitionReader(partitions, id, after, call.remainingNanos())),
+                        new PartitionReader(partitions, id, request, call.remainingNanos())),
                 PartitionReader::next,
                 reading -> {
                     reading.close();
                     return CompletableFuture.completedFuture(Done.getInstance());
                 });
+    }
+
+    private static void checkSegmentFields(ReadPartitionRequest request, int clusterVersion) {
+        var cursor = request.getCursor();
+        boolean isSegment = request.getMaxBytes() != 0 || request.getUntilIndex() != 0 || !cursor.isEmpty();
+        if (isSegment && !Feature.BACKUP_SEGMENTS.isEnabledAt(clusterVersion)) {
+            throw ApiException.of(
+                    ErrorReason.UPGRADE_NOT_FINALIZED,
+                    Feature.BACKUP_SEGMENTS.notEnabled("reading a partition in several streams"));
+        }
+        if (!cursor.isEmpty() && (request.hasAfter() || !isRowOfBackup(cursor.toByteArray()))) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_CURSOR, "cursor", "give the cursor of an earlier stream's end, and no `after`");
+        }
+    }
+
+    private static boolean isRowOfBackup(byte[] rowKey) {
+        return rowKey.length > RowLayout.PREFIX_BYTES
+                && (RowLayout.typeOf(rowKey) == RowLayout.FIELD || RowLayout.typeOf(rowKey) == RowLayout.VALUE);
     }
 
     @Override

@@ -20,6 +20,7 @@ import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.raft.Term;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -31,7 +32,8 @@ import java.util.concurrent.CompletionStage;
  * Reads one partition for a backup, as of the log index that the first request finds. That includes all writes
  * that were acknowledged before. With an earlier position it reads only the changes since then. If some of these are no
  * longer kept, or the position belongs to another history, it scans the whole partition, from one snapshot.
- * If they are removed during the read, it fails with SCAN_EXPIRED.
+ * If they are removed during the read, it fails with SCAN_EXPIRED. It keeps no state between streams: one that ends
+ * early tells the client where to continue.
  *
  * <p>The caller asks for one record at a time. Any thread may call {@link #close}.
  */
@@ -45,6 +47,8 @@ final class PartitionReader {
     private final PartitionId partition;
     private final Optional<BackupPosition> earlier;
     private final long recordNanos;
+    /** The size of the events after which the stream ends early. */
+    private final long maxBytes;
     /** Records that were read and not returned yet. */
     private final ArrayDeque<BackupRecord> ready = new ArrayDeque<>();
 
@@ -59,18 +63,24 @@ final class PartitionReader {
     /** The log index up to which changes were read. */
     private long index;
 
+    /** The log index after which changes are left out. 0 until it is known, if the request has none. */
+    private long untilIndex;
+
     private boolean whole;
     private boolean ended;
     private long events;
+    private long bytes;
     private boolean closed;
 
     /** @param recordNanos how long one record may take to be read */
-    PartitionReader(
-            PartitionAccess partitions, PartitionId partition, Optional<BackupPosition> earlier, long recordNanos) {
+    PartitionReader(PartitionAccess partitions, PartitionId partition, ReadPartitionRequest request, long recordNanos) {
         this.partitions = partitions;
         this.partition = partition;
-        this.earlier = earlier;
+        this.earlier = request.hasAfter() ? Optional.of(request.getAfter()) : Optional.empty();
         this.recordNanos = recordNanos;
+        this.maxBytes = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
+        this.next = request.getCursor().isEmpty() ? null : request.getCursor();
+        this.untilIndex = request.getUntilIndex();
     }
 
     /** Returns the next record; empty after the end. */
@@ -112,7 +122,7 @@ final class PartitionReader {
         return partitions
                 .changes(
                         partition,
-                        new Query.Changes(after, KeySpan.ALL, RECORD_BYTES, false),
+                        new Query.Changes(after, KeySpan.ALL, recordBytes(), false),
                         ReadLevel.STRONG,
                         System.nanoTime() + recordNanos)
                 .thenCompose(reply -> {
@@ -142,13 +152,14 @@ final class PartitionReader {
     private boolean takeChanges(ChangesReply.Page page) {
         if (position == null) {
             setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
+            untilIndex = untilIndex == 0 ? page.index() : untilIndex;
             if (!isOfThisHistory(earlier.get())) {
                 return false;
             }
             begin(earlier.get().getIndex());
         }
         var entries = page.changes().entries().stream()
-                .filter(entry -> entry.index() <= position.getIndex())
+                .filter(entry -> entry.index() <= untilIndex)
                 .toList();
         entries.stream()
                 .filter(entry -> entry.changes().hasSplit())
@@ -158,8 +169,11 @@ final class PartitionReader {
                 add(response.getEventsList());
             }
         }
-        index = page.changes().lookedAtTo();
-        if (index >= position.getIndex()) {
+        index = Math.min(untilIndex, page.changes().lookedAtTo());
+        if (index == untilIndex || bytes >= maxBytes) {
+            if (index < position.getIndex()) {
+                end.setLastIndex(index);
+            }
             end();
         } else if (entries.isEmpty()) {
             // An empty record shows the client that the read is still in progress.
@@ -174,7 +188,8 @@ final class PartitionReader {
      */
     private boolean isOfThisHistory(BackupPosition before) {
         return before.getTableEpoch() == position.getTableEpoch()
-                && before.getIndex() <= position.getIndex()
+                && before.getIndex() <= untilIndex
+                && untilIndex <= position.getIndex()
                 && before.getTerm() >= 0
                 && !new Term(before.getTerm()).isOfEarlierRecoveryEpochThan(new Term(position.getTerm()));
     }
@@ -189,7 +204,7 @@ final class PartitionReader {
 
     private CompletionStage<Void> scan() {
         var query = new ScanQuery(
-                Selection.of(KeySpan.ALL), null, next, RECORD_ROWS, RECORD_BYTES, false, snapshot, false, true);
+                Selection.of(KeySpan.ALL), null, next, RECORD_ROWS, recordBytes(), false, snapshot, false, true);
         return partitions
                 .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)
                 .thenAccept(reply -> {
@@ -212,10 +227,18 @@ final class PartitionReader {
         next = page.rows().next();
         if (next == null) {
             end();
+        } else if (bytes >= maxBytes) {
+            end.setCursor(next);
+            end();
+            releaseSnapshot();
         }
     }
 
     // ---- records
+
+    private int recordBytes() {
+        return (int) Math.min(RECORD_BYTES, maxBytes);
+    }
 
     private void setPosition(long atIndex, long term, long atMillis, SlotRange slots) {
         position = BackupPosition.newBuilder()
@@ -237,6 +260,8 @@ final class PartitionReader {
         ready.add(BackupRecord.newBuilder()
                 .setBegin(BackupBegin.newBuilder()
                         .setWhole(whole)
+                        .setContinued(next != null)
+                        .setIndex(position.getIndex())
                         .setAfterIndex(afterIndex)
                         .setTableEpoch(partition.tableEpoch())
                         .setPartition(partition.partition()))
@@ -245,9 +270,11 @@ final class PartitionReader {
 
     private void add(List<Event> more) {
         events += more.size();
-        ready.add(BackupRecord.newBuilder()
+        var record = BackupRecord.newBuilder()
                 .setEvents(BackupEvents.newBuilder().addAllEvents(more))
-                .build());
+                .build();
+        bytes += more.isEmpty() ? 0 : record.getSerializedSize();
+        ready.add(record);
     }
 
     private void end() {

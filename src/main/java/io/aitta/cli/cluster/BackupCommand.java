@@ -78,13 +78,13 @@ final class BackupCommand extends CommandGroup {
                 "Backs up the cluster, or one table, while clients use it.",
                 "The backup has all tables with their settings, the users and the scripts, which takes an administrator's token. "
                         + "It has every write that was acknowledged before the command began. Each partition "
-                        + "is a snapshot, one taken after the other. The first backup in LOCATION is full. Later ones are "
+                        + "is stored as of one point in time. The first backup in LOCATION is full. Later ones are "
                         + "incremental, except for partitions whose older changes the cluster no longer keeps. If a "
-                        + "node fails, its partitions are read again from another node.",
+                        + "node fails, its partitions continue from another node.",
                 "A backup counts only when all of it has been written and read back, with the earlier files that it "
                         + "needs. A backup of the whole cluster is then recorded there, for the metric of its age. Use "
-                        + "--resume to continue one that was interrupted. Otherwise the next backup starts again, and "
-                        + "deletes the unfinished one.",
+                        + "--resume to continue an interrupted one, also within a partition. Otherwise the next backup "
+                        + "starts again, and deletes the unfinished one.",
                 S3_HELP
             },
             footerHeading =
@@ -146,7 +146,7 @@ final class BackupCommand extends CommandGroup {
                     BackupSource.of(client(), settings().timeout()),
                     new BackupCreator.Options(
                             scope, full, resume, keep == null ? Integer.MAX_VALUE : keep, !trustsBases),
-                    now -> progress.update(now.events(), now.bytes(), now.partitionsDone(), now.partitions()),
+                    now -> progress.update(now.events(), now.bytes(), now.done(), now.total()),
                     this::warn);
             progress.start();
             try (var interrupts = InterruptHandler.onCtrlC(create::stop)) {
@@ -221,9 +221,10 @@ final class BackupCommand extends CommandGroup {
 
         @Override
         int run(BackupRepository backups) throws IOException {
-            int[] files = new int[1];
             progress.start();
-            var report = new BackupVerifier(backups, bytes -> progress.update(++files[0], bytes, 0, 0)).run();
+            var report = new BackupVerifier(
+                            backups, now -> progress.update(now.files(), now.bytes(), now.bytes(), now.totalBytes()))
+                    .run();
             progress.finish(report.files(), report.bytes());
             if (report.backups() == 0 && report.problems().isEmpty()) {
                 throw CommandException.badInput("no complete backup found in " + Text.quote(backups.location()));
@@ -277,7 +278,8 @@ final class BackupCommand extends CommandGroup {
             JSON: {"number","cluster","users","scripts",..as in 'backup list'..,"tables":[{"name","epoch","partitions",\
             "sharded","replicas","events","bytes","files":[{"partition","slots","splits",\
             "base","after_index","index",\
-            "timestamp_millis","events","bytes","crc32c"}]}]}; base 0: the file holds everything
+            "timestamp_millis","events","bytes","crc32c","segments":[{"number","changes","events","bytes",\
+            "crc32c"}]}]}]}; base 0: the file holds everything
             """,
             footer = {"  aitta backup describe /backups/shop", "  aitta -o json backup describe /backups/shop 2"})
     static final class DescribeCommand extends BackupFilesCommand {

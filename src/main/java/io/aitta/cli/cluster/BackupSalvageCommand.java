@@ -13,8 +13,8 @@ import io.aitta.cli.tools.inspect.InspectionException;
 import io.aitta.cli.tools.inspect.StoppedNode;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.node.StoredTables;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.io.IOException;
@@ -22,7 +22,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -98,8 +97,8 @@ final class BackupSalvageCommand extends CliCommand {
         }
 
         @Override
-        public Reading read(Table table, int partition, Optional<BackupPosition> after) {
-            var records = tables.read(table, partition);
+        public Reading read(Table table, ReadPartitionRequest request) {
+            var records = tables.read(table, request);
             return new Reading() {
                 @Override
                 public BackupRecord next(Duration timeout) {

@@ -80,7 +80,7 @@ final class RestoreCommand extends AdminCliCommand {
     @Option(
             names = "--temp-dir",
             paramLabel = "DIR",
-            description = "Where partitions with changes or collections are assembled, one at a time (default: /tmp).")
+            description = "Where keys with later changes are assembled, one partition at a time (default: /tmp).")
     private Path temporary = Restore.Options.DEFAULT.temporary();
 
     @Mixin
@@ -111,16 +111,21 @@ final class RestoreCommand extends AdminCliCommand {
     }
 
     private int restore(BackupRepository backups, Restore.Options options) throws IOException {
-        var restore = new Restore(
-                backups,
-                new RestoreTarget.ClientTarget(client(), settings().timeout()),
-                options,
-                now -> progress.update(now.rows(), now.bytes(), now.partitionsDone(), now.partitions()));
+        var target = new RestoreTarget.ClientTarget(client(), settings().timeout());
+        var restore = new Restore(backups, target, options, this::show);
         progress.start();
         try (var interrupts = InterruptHandler.onCtrlC(restore::stop)) {
             var result = restore.run();
             progress.finish(result.rows(), result.bytes());
             return report(result, progress.elapsed());
+        }
+    }
+
+    private void show(Restore.State now) {
+        switch (now.phase()) {
+            case VERIFY -> progress.update(now.done(), now.total(), () -> "verifying the backup");
+            case DRY_RUN -> progress.update(now.done(), now.total(), () -> "dry run");
+            case WRITE -> progress.update(now.rows(), now.bytes(), now.done(), now.total());
         }
     }
 

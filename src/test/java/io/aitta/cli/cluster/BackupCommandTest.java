@@ -13,10 +13,10 @@ import io.aitta.cli.tools.backup.ClusterData;
 import io.aitta.cli.tools.backup.Manifest;
 import io.aitta.client.AittaException;
 import io.aitta.client.transport.GrpcProxy;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateTableResponse;
 import io.aitta.proto.v1.ListScriptsRequest;
+import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
@@ -30,7 +30,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -171,8 +170,8 @@ class BackupCommandTest extends SingleNodeFixture {
         }
 
         @Override
-        public Reading read(Table table, int partition, Optional<BackupPosition> after) {
-            return real.read(table, partition, after);
+        public Reading read(Table table, ReadPartitionRequest request) {
+            return real.read(table, request);
         }
     }
 

@@ -2,6 +2,7 @@ package io.aitta.cli.tools.backup;
 
 import io.aitta.cli.tools.backup.BackupException.Corrupt;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
+import io.aitta.cli.tools.backup.Manifest.Segment;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -25,9 +26,9 @@ record BackupChain(List<Manifest> manifests) {
             return BackupRepository.numberOf(directory);
         }
 
-        /** The file's name in the repository. */
-        String name() {
-            return Manifest.fileName(directory, table.name(), table.epoch(), file.partition());
+        /** The name of one of the file's segments in the repository. */
+        String name(Segment segment) {
+            return Manifest.fileName(directory, table.name(), table.epoch(), file.partition(), segment.number());
         }
     }
 

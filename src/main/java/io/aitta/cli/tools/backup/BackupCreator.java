@@ -1,5 +1,7 @@
 package io.aitta.cli.tools.backup;
 
+import static io.aitta.cli.tools.backup.PartitionBackup.SEGMENT_BYTES;
+
 import io.aitta.cli.tools.backup.BackupChain.Link;
 import io.aitta.cli.tools.backup.BackupRepository.Begun;
 import io.aitta.cli.tools.backup.BackupRepository.Catalog;
@@ -17,7 +19,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -28,14 +29,16 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
  * Creates one backup, with a file for each partition. If the repository has an earlier backup of the partition and the
  * cluster still has all changes since then, the file holds only these changes. Otherwise it holds all data. Only
  * {@link #stop} may be called from other threads.
  *
- * <p>If reading a partition fails, for example because its node was lost, it starts again on another node and at a
- * later log index. The backup therefore has every write that was acknowledged before {@link #run} was called.
+ * <p>If reading a partition fails, for example because its node was lost, it continues after its last complete segment,
+ * on any node and at a later log index. The backup has every write that was acknowledged before {@link #run} was
+ * called.
  *
  * <p>The manifest is written only after all files have been read back, and those on which they are based. So a complete
  * backup could be restored when it was made.
@@ -68,7 +71,7 @@ public final class BackupCreator {
     private final BackupProgress progress;
     private final PartitionBackup copies;
 
-    /** The names of the earlier files that are intact. Partitions that come from a split share some. */
+    /** The earlier files that are intact, by the name of their first segment. Children of a split share some. */
     private final Set<String> verified = ConcurrentHashMap.newKeySet();
 
     /**
@@ -81,7 +84,7 @@ public final class BackupCreator {
             Options options,
             Consumer<BackupProgress.State> listener,
             Consumer<String> warnings) {
-        this(repository, source, options, listener, warnings, PartitionBackup.Timeout.NORMAL);
+        this(repository, source, options, listener, warnings, PartitionBackup.Timeout.NORMAL, SEGMENT_BYTES);
     }
 
     BackupCreator(
@@ -90,13 +93,14 @@ public final class BackupCreator {
             Options options,
             Consumer<BackupProgress.State> listener,
             Consumer<String> warnings,
-            PartitionBackup.Timeout timeout) {
+            PartitionBackup.Timeout timeout,
+            long segmentBytes) {
         this.repository = repository;
         this.storage = repository.storage();
         this.source = source;
         this.options = options;
         this.progress = new BackupProgress(listener, warnings);
-        this.copies = new PartitionBackup(source, storage, timeout, progress);
+        this.copies = new PartitionBackup(source, storage, timeout, segmentBytes, progress);
     }
 
     /**
@@ -129,10 +133,11 @@ public final class BackupCreator {
                 repository.begin(begun);
             }
             if (clusterData.isPresent()) {
-                clusterData.get().writeTo(storage, begun.directory());
+                clusterData.get().writeTo(storage, begun.directory(), begun.format());
             }
+            estimateSize(begun);
             var manifest = copyUnlessOvertaken(begun, new BackupChain(begun.full() ? List.of() : catalog.manifests()));
-            repository.complete(manifest);
+            repository.complete(manifest, begun.format());
             return manifest;
         }
     }
@@ -162,7 +167,20 @@ public final class BackupCreator {
         checkCluster(catalog, topology.getClusterId());
         boolean full = options.full() || backupsNeeded(catalog, tables) >= options.longestChain();
         String directory = BackupRepository.newDirectory(catalog.newest() + 1);
-        return new Begun(directory, topology.getClusterId(), started, full, scope, tables);
+        var format = BackupFormat.ofCluster(topology.getClusterVersion());
+        return new Begun(directory, topology.getClusterId(), started, full, scope, tables, format);
+    }
+
+    private void estimateSize(Begun begun) {
+        var tables = begun.tables().stream().map(TableBackup::name).collect(Collectors.toSet());
+        try {
+            progress.expect(source.partitionsWithLoad(begun.scope().table()).stream()
+                    .filter(partition -> tables.contains(partition.getTable()))
+                    .toList());
+        } catch (AittaException e) {
+            progress.warn("the sizes of the partitions are unknown, so the time that is left may be wrong: "
+                    + e.messageWithReason());
+        }
     }
 
     /** The schedule of a new, empty cluster must neither hide nor delete the backups that it is to be restored from. */
@@ -314,7 +332,8 @@ public final class BackupCreator {
             var parent = Optional.ofNullable(files.get(table.getName()).get(partition.getParent()))
                     .filter(file -> file.splits().containsKey(id))
                     .map(file -> new Link(begun.directory(), backupOf(table), file));
-            return pool.submit(() -> file(table, id, newest.isPresent() ? ifIntact(newest.get()) : parent));
+            return pool.submit(
+                    () -> copies.copy(begun, table, partition, newest.isPresent() ? ifIntact(newest.get()) : parent));
         }
 
         /** Empty if this file, or one that it needs, is missing or corrupt. */
@@ -322,31 +341,20 @@ public final class BackupCreator {
             try {
                 for (Link link : earlier.of(base)) {
                     copies.checkStopped();
-                    if (options.verifiesBases() && !verified.contains(link.name())) {
-                        ChunkReader.verify(storage, link);
-                        verified.add(link.name());
+                    String name = link.name(link.file().segments().get(0));
+                    if (options.verifiesBases() && !verified.contains(name)) {
+                        progress.willVerify(link.file().bytes());
+                        ChunkReader.verify(storage, link, bytes -> {
+                            copies.checkStopped();
+                            progress.verified(bytes);
+                        });
+                        verified.add(name);
                     }
                 }
                 return Optional.of(base);
             } catch (BackupException.Corrupt corrupt) {
                 progress.warn(corrupt.getMessage() + "; the partition is backed up in full");
                 return Optional.empty();
-            }
-        }
-
-        /** Copies the partition, unless an interrupted run has done so. Reads the file back, which verifies it. */
-        private PartitionFile file(Table table, int partition, Optional<Link> base) throws IOException {
-            String name = Manifest.fileName(begun.directory(), table.getName(), table.getCreatedEpoch(), partition);
-            if (!storage.exists(name)) {
-                copies.copy(table, partition, base, name);
-            }
-            try (var reader = new ChunkReader(storage, name)) {
-                return progress.partition(reader.summary(afterIndex -> base.filter(
-                                link -> link.file().indexOf(partition).equals(OptionalLong.of(afterIndex)))
-                        .orElseThrow(() ->
-                                new BackupException("the earlier backup that this one needs is missing or corrupt;"
-                                        + " leave out --resume to start a new backup"))
-                        .number()));
             }
         }
     }

@@ -27,6 +27,8 @@ import java.util.regex.Pattern;
  *   000001-5f0c2a9e41d7/begun.json               what --resume needs
  *   000001-5f0c2a9e41d7/cluster.json             users and scripts
  *   000001-5f0c2a9e41d7/users.7/00000.records    partition 0 of the table users, which was created in epoch 7
+ *   000001-5f0c2a9e41d7/users.7/00000-1.records  its next segment, if it is large
+ *   000001-5f0c2a9e41d7/users.7/00000-1.records.json    for --resume: that segment was verified, and more follow
  * </pre>
  *
  * <p>Concurrent runs are safe without a lock or a clock. Each takes the number after the newest manifest, and writes to a
@@ -42,6 +44,7 @@ public final class BackupRepository implements Closeable {
      * A run that has begun, with what is needed to resume it.
      *
      * @param tables without files
+     * @param format a resumed run keeps it. Release 0.1.0 does not store it
      */
     record Begun(
             String directory,
@@ -49,7 +52,12 @@ public final class BackupRepository implements Closeable {
             long startedMillis,
             boolean full,
             Manifest.Scope scope,
-            List<TableBackup> tables) {
+            List<TableBackup> tables,
+            BackupFormat format) {
+        Begun {
+            format = format == null ? BackupFormat.SINGLE_FILE : format;
+        }
+
         int number() {
             return numberOf(directory);
         }
@@ -175,7 +183,7 @@ public final class BackupRepository implements Closeable {
     }
 
     void begin(Begun begun) throws IOException {
-        ChecksummedJson.create(storage, begun.directory() + BEGUN, begun);
+        ChecksummedJson.create(storage, begun.directory() + BEGUN, begun.format(), begun);
     }
 
     /** Returns the unfinished run that began last; empty if none can be resumed. */
@@ -195,11 +203,11 @@ public final class BackupRepository implements Closeable {
      *
      * @throws BackupException if another run has completed first
      */
-    void complete(Manifest manifest) throws IOException {
+    void complete(Manifest manifest, BackupFormat format) throws IOException {
         // The name alone is no proof: for a very slow run, retention may have freed it again.
         checkNotOvertaken(manifest.number());
         // If a response was lost, the retry finds its own manifest.
-        if (!ChecksummedJson.create(storage, manifestName(manifest.number()), manifest)
+        if (!ChecksummedJson.create(storage, manifestName(manifest.number()), format, manifest)
                 && !manifest(manifest.number()).equals(manifest)) {
             throw overtaken();
         }

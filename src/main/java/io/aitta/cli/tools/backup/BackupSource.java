@@ -3,18 +3,21 @@ package io.aitta.cli.tools.backup;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.PartitionStream;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListScriptsRequest;
 import io.aitta.proto.v1.ListScriptsResponse;
 import io.aitta.proto.v1.ListUsersRequest;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
@@ -29,11 +32,16 @@ public interface BackupSource {
     ClusterData clusterData();
 
     /**
-     * Starts to read a partition.
+     * Returns partitions with their sizes, which only serve to estimate the time that is left. Any may be missing.
      *
-     * @param after only changes after this position are sent, if the node still has them; empty for all data
+     * @param table empty for all tables
      */
-    Reading read(Table table, int partition, Optional<BackupPosition> after);
+    default List<Partition> partitionsWithLoad(Optional<String> table) {
+        return List.of();
+    }
+
+    /** Starts to read a partition of this table. */
+    Reading read(Table table, ReadPartitionRequest request);
 
     /** A partition that is being read. Not thread-safe. */
     interface Reading extends AutoCloseable {
@@ -85,8 +93,18 @@ public interface BackupSource {
             }
 
             @Override
-            public Reading read(Table table, int partition, Optional<BackupPosition> after) {
-                PartitionStream stream = client.readPartition(table.getName(), partition, after);
+            public List<Partition> partitionsWithLoad(Optional<String> table) {
+                var request = ListPartitionsRequest.newBuilder().setLive(true);
+                table.ifPresent(request::setTable);
+                return client.admin()
+                        .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
+                        .listPartitions(request.build())
+                        .getPartitionsList();
+            }
+
+            @Override
+            public Reading read(Table table, ReadPartitionRequest request) {
+                PartitionStream stream = client.readPartition(request);
                 return new Reading() {
                     @Override
                     public BackupRecord next(Duration timeout) {

@@ -17,14 +17,19 @@ public final class BackupVerifier {
      */
     public record Report(int backups, int files, long bytes, List<String> problems, boolean interrupted) {}
 
+    /** The progress: the files that are complete, the bytes that were read, and the size of all files. */
+    public record State(int files, long bytes, long totalBytes) {}
+
     private final BackupRepository repository;
-    private final Consumer<Long> listener;
+    private final Consumer<State> listener;
     private final List<String> problems = new ArrayList<>();
     private int files;
     private long bytes;
+    private long bytesRead;
+    private long totalBytes;
 
-    /** @param listener receives the number of verified bytes after each file */
-    public BackupVerifier(BackupRepository repository, Consumer<Long> listener) {
+    /** @param listener receives the progress after each read */
+    public BackupVerifier(BackupRepository repository, Consumer<State> listener) {
         this.repository = repository;
         this.listener = listener;
     }
@@ -38,6 +43,7 @@ public final class BackupVerifier {
         var catalog = repository.catalog();
         var manifests = catalog.manifests();
         catalog.unreadable().values().forEach(corrupt -> problems.add(corrupt.getMessage()));
+        totalBytes = manifests.stream().mapToLong(Manifest::bytes).sum();
         var chain = new BackupChain(manifests);
         for (Manifest manifest : manifests) {
             try {
@@ -65,7 +71,10 @@ public final class BackupVerifier {
         for (var file : table.files()) {
             var link = new Link(manifest.directory(), table, file);
             try {
-                ChunkReader.verify(repository.storage(), link);
+                ChunkReader.verify(repository.storage(), link, count -> {
+                    bytesRead += count;
+                    listener.accept(new State(files, bytesRead, totalBytes));
+                });
             } catch (BackupException.Corrupt corrupt) {
                 problems.add(corrupt.getMessage());
             }
@@ -76,7 +85,6 @@ public final class BackupVerifier {
             }
             files++;
             bytes += file.bytes();
-            listener.accept(bytes);
         }
     }
 }

@@ -1,80 +1,147 @@
 package io.aitta.cli.tools.backup;
 
+import com.google.common.io.Closer;
+import com.google.protobuf.ByteString;
 import io.aitta.cli.tools.backup.BackupChain.Link;
-import io.aitta.cli.tools.backup.BackupException.Corrupt;
+import io.aitta.cli.tools.backup.Manifest.Segment;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Chunks;
 import io.aitta.kv.KeySpan;
 import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongConsumer;
 import org.rocksdb.Options;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 
 /**
- * Computes the rows of a partition from a full backup and later incremental ones. For changes and collections it uses a
- * temporary database on the local disk, and so needs little memory. Not thread-safe.
- *
- * @param temporary the directory in which the database is created
- * @param slots those of the partition. Files from before a split have the events of others too
- * @param untilMillis later changes are left out; in Unix milliseconds
+ * Computes the rows of a partition from a full backup and later incremental ones. Keys without changes stream from the
+ * full backup to the receiver. Only keys with changes, and hashes whose fields expire, are assembled in a temporary
+ * database on the local disk. For one use by one thread.
  */
-record ChangeReplay(BackupStorage storage, Path temporary, SlotRange slots, long untilMillis) {
+final class ChangeReplay {
     /** Receives SET for a string, and for a collection EXPIRY_CHANGED followed by FIELDS_CHANGED for its rows. */
     @FunctionalInterface
     interface Rows {
         void row(Event row) throws IOException;
     }
 
+    private final BackupStorage storage;
+    private final Path temporary;
+    private final SlotRange slots;
+    private final List<Link> links;
+    private final long untilMillis;
+    private final LongConsumer progress;
+    private final ChangedKeys changed;
+    private final Closer resources = Closer.create();
+
+    /** Null until it is needed. */
+    private ReplayedRows database;
+
+    /**
+     * @param temporary the directory in which the database is created
+     * @param slots those of the partition. Files from before a split have the events of others too
+     * @param links a full backup, followed by incremental ones
+     * @param untilMillis later changes are left out; in Unix milliseconds
+     * @param progress is called after each record. Its arguments add up to the size of the files
+     */
+    ChangeReplay(
+            BackupStorage storage,
+            Path temporary,
+            SlotRange slots,
+            List<Link> links,
+            long untilMillis,
+            LongConsumer progress) {
+        this.storage = storage;
+        this.temporary = temporary;
+        this.slots = slots;
+        this.links = links;
+        this.untilMillis = untilMillis;
+        this.progress = progress;
+        this.changed = new ChangedKeys(links.stream()
+                .flatMap(link -> link.file().segments().stream())
+                .filter(Segment::changes)
+                .mapToLong(Segment::events)
+                .sum());
+    }
+
     /** @throws BackupException if the temporary database fails */
-    void run(List<Link> links, Rows rows) throws IOException {
-        boolean isFull = links.size() == 1;
-        if (isFull && !readStrings(links.get(0), rows)) {
-            return;
-        }
-        try (var scratch = ScratchDirectory.create(temporary);
-                var options = new Options().setCreateIfMissing(true);
-                var database = new ReplayedRows(
-                        RocksDB.open(options, scratch.database().toString()))) {
-            for (Link link : links) {
-                read(link, event -> {
-                    if (!isFull || event.getKind() != Event.Kind.KIND_SET) {
-                        apply(database, link, event);
-                    }
-                });
+    void run(Rows rows) throws IOException {
+        try (resources) {
+            findChangedKeys();
+            if (!changed.isEmpty()) {
+                // An unusable directory must fail the restore before the first row is written.
+                database();
             }
-            database.forEach(rows);
+            readFullBackup(rows);
+            applyChanges();
+            if (database != null) {
+                database.forEach(rows);
+            }
         } catch (RocksDBException e) {
             throw ScratchDirectory.unusable(e.getMessage(), e);
         }
     }
 
-    /** Returns whether a full backup has collections or chunked strings. Their rows precede the event with their type. */
-    private boolean readStrings(Link link, Rows rows) throws IOException {
-        var hasCollections = new AtomicBoolean();
-        read(link, event -> {
-            if (event.getKind() == Event.Kind.KIND_SET) {
-                rows.row(event);
-            } else {
-                hasCollections.set(true);
-            }
-        });
-        return hasCollections.get();
-    }
-
-    private void read(Link link, Rows events) throws IOException {
-        try (var reader = ChunkReader.open(storage, link)) {
-            for (var some = reader.next(); some != null; some = reader.next()) {
-                for (Event event : some) {
-                    if (isInSlots(event) && BackupChain.isWithin(link, event.getTimestampMillis(), untilMillis)) {
-                        events.row(event);
+    private void findChangedKeys() throws IOException {
+        for (Link link : links) {
+            try (var changes = new SegmentEvents(storage, link, true, bytes -> progress.accept(0))) {
+                for (Event change = changes.next(); change != null; change = changes.next()) {
+                    if (isWanted(link, change)) {
+                        changed.add(change);
                     }
                 }
             }
         }
+    }
+
+    private void readFullBackup(Rows rows) throws IOException, RocksDBException {
+        Link full = links.get(0);
+        long elementsLeft = 0;
+        try (var events = new SegmentEvents(storage, full, false, progress);
+                var collections = new UnchangedCollections(full)) {
+            for (Event event = events.next(); event != null; event = events.next()) {
+                if (!isUnchanged(event)) {
+                    if (isInSlots(event) && changed.mayContain(event.getKey())) {
+                        apply(full, events, event);
+                    }
+                } else if (event.getKind() == Event.Kind.KIND_SET) {
+                    rows.row(event);
+                } else if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
+                    elementsLeft += event.getFieldsCount();
+                } else {
+                    elementsLeft -= collections.restore(event, rows);
+                }
+            }
+            if (elementsLeft != 0) {
+                throw events.corrupt("ends a backup that has rows of a collection without its key");
+            }
+        }
+    }
+
+    private void applyChanges() throws IOException, RocksDBException {
+        for (Link link : links) {
+            try (var changes = new SegmentEvents(storage, link, true, progress)) {
+                for (Event change = changes.next(); change != null; change = changes.next()) {
+                    if (isWanted(link, change)) {
+                        apply(link, changes, change);
+                    }
+                }
+            }
+        }
+    }
+
+    private boolean isWanted(Link link, Event change) {
+        return isInSlots(change) && BackupChain.isWithin(link, change.getTimestampMillis(), untilMillis);
+    }
+
+    /** Whether an event of the full backup is restored as it is. */
+    private boolean isUnchanged(Event event) {
+        return isInSlots(event) && !changed.mayContain(event.getKey()) && !changed.isInDeletedRange(event.getKey());
     }
 
     /** Slots are only ever divided, so a range deletion covers all of these or none. */
@@ -84,25 +151,102 @@ record ChangeReplay(BackupStorage storage, Path temporary, SlotRange slots, long
                 : slots.contains(KeyHash.slotOf(event.getKey().toByteArray()));
     }
 
-    private void apply(ReplayedRows rows, Link link, Event event) throws IOException {
-        try {
-            switch (event.getKind()) {
-                case KIND_SET -> rows.set(event);
-                case KIND_DELETE, KIND_EXPIRED -> rows.remove(event.getKey());
-                case KIND_EXPIRY_CHANGED -> {
-                    if (!rows.expire(event)) {
-                        throw new Corrupt("'" + storage.locate(link.name())
-                                + "' changes the time to live of a key that does not exist");
-                    }
+    private ReplayedRows database() throws RocksDBException {
+        if (database == null) {
+            var scratch = ScratchDirectory.create(temporary);
+            resources.register(scratch::close);
+            var options = new Options().setCreateIfMissing(true);
+            resources.register(options::close);
+            database = new ReplayedRows(RocksDB.open(options, scratch.database().toString()));
+            resources.register(database::close);
+        }
+        return database;
+    }
+
+    private void apply(Link link, SegmentEvents source, Event event) throws IOException, RocksDBException {
+        var rows = database();
+        switch (event.getKind()) {
+            case KIND_SET -> rows.set(event);
+            case KIND_DELETE, KIND_EXPIRED -> rows.remove(event.getKey());
+            case KIND_EXPIRY_CHANGED -> {
+                if (!rows.expire(event) && !hasSeveralSnapshots(link)) {
+                    throw source.corrupt("changes the time to live of a key that does not exist");
                 }
-                case KIND_FIELDS_CHANGED -> rows.changeFields(event);
-                case KIND_RANGE_DELETED -> rows.removeRange(new KeySpan(event.getKey(), event.getTo()));
-                case KIND_PATCHED, KIND_UNSPECIFIED, UNRECOGNIZED ->
-                    throw new Corrupt("'" + storage.locate(link.name())
-                            + "' holds a change of a kind that this release does not know");
             }
-        } catch (RocksDBException e) {
-            throw ScratchDirectory.unusable(e.getMessage(), e);
+            case KIND_FIELDS_CHANGED -> rows.changeFields(event);
+            case KIND_RANGE_DELETED -> rows.removeRange(new KeySpan(event.getKey(), event.getTo()));
+            case KIND_PATCHED, KIND_UNSPECIFIED, UNRECOGNIZED ->
+                throw source.corrupt("holds a change of a kind that this release does not know");
+        }
+    }
+
+    /** The rows of such a backup may lack a key that a later one of its changes deletes or creates. */
+    private static boolean hasSeveralSnapshots(Link link) {
+        return link.file().holdsAllData() && link.file().segments().size() > 1;
+    }
+
+    /**
+     * A full backup has the rows of all collections first, and then their keys with the types, in the same order. This
+     * is a second reader, which passes over the rows while the first one passes over the keys.
+     */
+    private final class UnchangedCollections implements AutoCloseable {
+        private final Link full;
+        private final SegmentEvents events;
+
+        /** The event that was read last, if it belongs to a later collection. */
+        private Event ahead;
+
+        private boolean isExhausted;
+        private long elements;
+
+        UnchangedCollections(Link full) {
+            this.full = full;
+            this.events = new SegmentEvents(storage, full, false, bytes -> progress.accept(0));
+        }
+
+        /** Restores a collection or a chunked string, and returns the number of its stored rows. */
+        long restore(Event header, Rows rows) throws IOException, RocksDBException {
+            elements = 0;
+            var key = header.getKey();
+            if (header.getType() == ValueType.VALUE_TYPE_STRING) {
+                var string = new Chunks.Assembler(0, Chunks.lengthIn(header.getValue()));
+                for (Event part = next(key); part != null; part = next(key)) {
+                    part.getFieldsList().forEach(chunk -> string.add(chunk.getName(), chunk.getValue()));
+                }
+                rows.row(ReplayedRows.asString(header, string));
+            } else if (ReplayedRows.hasExpiringFields(header)) {
+                for (Event part = next(key); part != null; part = next(key)) {
+                    apply(full, events, part);
+                }
+                apply(full, events, header);
+            } else {
+                rows.row(header);
+                for (Event part = next(key); part != null; part = next(key)) {
+                    rows.row(part);
+                }
+            }
+            return elements;
+        }
+
+        /** Returns the next rows of this key; null if it has no more. */
+        private Event next(ByteString key) throws IOException {
+            while (ahead == null && !isExhausted) {
+                Event event = events.next();
+                isExhausted = event == null || event.getKind() != Event.Kind.KIND_FIELDS_CHANGED;
+                ahead = !isExhausted && isUnchanged(event) ? event : null;
+            }
+            if (ahead == null || !ahead.getKey().equals(key)) {
+                return null;
+            }
+            Event part = ahead;
+            ahead = null;
+            elements += part.getFieldsCount();
+            return part;
+        }
+
+        @Override
+        public void close() throws IOException {
+            events.close();
         }
     }
 }

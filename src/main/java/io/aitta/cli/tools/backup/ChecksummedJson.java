@@ -15,6 +15,8 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.aitta.cli.tools.backup.BackupException.Corrupt;
+import io.aitta.proto.v1.BackupBegin;
+import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.User;
@@ -23,15 +25,16 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.zip.CRC32C;
 
-/** A JSON file with the version of its format and a checksum: {@code {"format":4,"crc32c":"..","content":{..}}}. */
+/** A JSON file with the version of its format and a checksum: {@code {"format":5,"crc32c":"..","content":{..}}}. */
 final class ChecksummedJson {
-    private static final int FORMAT = 4;
     private static final ObjectMapper MAPPER = new ObjectMapper()
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .registerModule(new Jdk8Module())
             .registerModule(new SimpleModule()
                     .addSerializer(Message.class, new MessageWriter())
                     .addDeserializer(TableOptions.class, new MessageReader<>(TableOptions.getDefaultInstance()))
+                    .addDeserializer(BackupBegin.class, new MessageReader<>(BackupBegin.getDefaultInstance()))
+                    .addDeserializer(BackupEnd.class, new MessageReader<>(BackupEnd.getDefaultInstance()))
                     .addDeserializer(User.class, new MessageReader<>(User.getDefaultInstance()))
                     .addDeserializer(StoredScript.class, new MessageReader<>(StoredScript.getDefaultInstance())));
 
@@ -62,10 +65,10 @@ final class ChecksummedJson {
     private ChecksummedJson() {}
 
     /** Returns false, and changes nothing, if the file exists. */
-    static boolean create(BackupStorage storage, String name, Object content) throws IOException {
+    static boolean create(BackupStorage storage, String name, BackupFormat format, Object content) throws IOException {
         JsonNode tree = MAPPER.valueToTree(content);
         var whole = MAPPER.createObjectNode();
-        whole.put("format", FORMAT);
+        whole.put("format", format.number());
         whole.put("crc32c", checksum(tree));
         whole.set("content", tree);
         try (var upload = storage.create(name)) {
@@ -80,8 +83,8 @@ final class ChecksummedJson {
         try (var in = storage.read(name)) {
             JsonNode whole = MAPPER.readTree(in);
             int format = whole.path("format").asInt();
-            if (format != FORMAT) {
-                throw new Corrupt("'" + file + "' has format " + format + "; this release knows " + FORMAT);
+            if (BackupFormat.withNumber(format).isEmpty()) {
+                throw new Corrupt("'" + file + "' has format " + format + ", which this release does not know");
             }
             JsonNode content = whole.path("content");
             if (!checksum(content).equals(whole.path("crc32c").asText())) {

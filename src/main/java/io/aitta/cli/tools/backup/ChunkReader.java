@@ -1,30 +1,25 @@
 package io.aitta.cli.tools.backup;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.cli.tools.backup.BackupChain.Link;
 import io.aitta.cli.tools.backup.BackupException.Corrupt;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
+import io.aitta.cli.tools.backup.Manifest.Segment;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Event;
 import java.io.BufferedInputStream;
-import java.io.ByteArrayInputStream;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
-import java.util.Arrays;
 import java.util.List;
-import java.util.function.LongToIntFunction;
+import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
-import java.util.zip.InflaterInputStream;
-import java.util.zip.ZipException;
 
 /**
- * Reads one partition's file, record by record. It verifies the checksum of each record before returning it, and at the
+ * Reads one segment, record by record. It verifies the checksum of each record before returning it, and at the
  * end that the file is complete. It throws {@link Corrupt} if anything is wrong. Not thread-safe.
  */
 final class ChunkReader implements AutoCloseable {
@@ -34,9 +29,15 @@ final class ChunkReader implements AutoCloseable {
     /** Data that cannot be compressed grows a little. */
     private static final int MAX_COMPRESSED_BYTES = MAX_RECORD_BYTES + MAX_RECORD_BYTES / 100;
 
+    private static final int BUFFER_BYTES = 1 << 20;
+
+    /** What a segment says about itself. */
+    record Summary(Segment segment, BackupBegin begin, BackupEnd end) {}
+
     private final String file;
     private final InputStream in;
     private final CRC32C whole = new CRC32C();
+    private final BackupFormat format;
     private final BackupBegin begin;
     private BackupEnd end;
     private long events;
@@ -46,16 +47,10 @@ final class ChunkReader implements AutoCloseable {
     /** @throws Corrupt if the file does not exist or has another format */
     ChunkReader(BackupStorage storage, String name) throws IOException {
         this.file = storage.locate(name);
+        this.in = new BufferedInputStream(read(storage, name));
         try {
-            this.in = new BufferedInputStream(storage.read(name), 1 << 18);
-        } catch (NoSuchFileException e) {
-            throw new Corrupt("'" + file + "' is missing", e);
-        }
-        try {
-            byte[] magic = read(ChunkWriter.MAGIC.length);
-            if (!Arrays.equals(magic, ChunkWriter.MAGIC)) {
-                throw corrupt("it is not a backup file, or this release does not know its format");
-            }
+            format = BackupFormat.withMagic(read(BackupFormat.MAGIC_BYTES))
+                    .orElseThrow(() -> corrupt("it is not a backup file, or this release does not know its format"));
             BackupRecord first = record();
             if (!first.hasBegin()) {
                 throw corrupt("its header is missing");
@@ -67,14 +62,23 @@ final class ChunkReader implements AutoCloseable {
         }
     }
 
+    private static InputStream read(BackupStorage storage, String name) throws IOException {
+        try {
+            return storage.read(name);
+        } catch (NoSuchFileException e) {
+            throw new Corrupt("'" + storage.locate(name) + "' is missing", e);
+        }
+    }
+
     /** @throws Corrupt if the file belongs to another partition or backup */
-    static ChunkReader open(BackupStorage storage, Link link) throws IOException {
-        var reader = new ChunkReader(storage, link.name());
+    static ChunkReader open(BackupStorage storage, Link link, Segment segment) throws IOException {
+        var reader = new ChunkReader(storage, link.name(segment));
         PartitionFile expected = link.file();
+        boolean isFirst = segment.equals(expected.segments().get(0));
         boolean ours = reader.begin.getTableEpoch() == link.table().epoch()
                 && reader.begin.getPartition() == expected.partition()
-                && reader.begin.getWhole() == expected.holdsAllData()
-                && reader.begin.getAfterIndex() == expected.afterIndex();
+                && reader.begin.getWhole() != segment.changes()
+                && (!isFirst || reader.begin.getAfterIndex() == expected.afterIndex());
         if (!ours) {
             reader.close();
             throw new Corrupt("'" + reader.file + "' belongs to another partition or backup");
@@ -82,15 +86,43 @@ final class ChunkReader implements AutoCloseable {
         return reader;
     }
 
-    /** @throws Corrupt if the file does not match the manifest */
-    static void verify(BackupStorage storage, Link link) throws IOException {
-        try (var reader = open(storage, link)) {
-            var found = reader.summary(afterIndex -> link.file().base());
-            if (!found.equals(link.file())) {
-                throw new Corrupt(
-                        "'" + reader.file + "' does not match the manifest: " + found + " instead of " + link.file());
+    /**
+     * Compares the size and checksum of each segment with the manifest. The records were decoded when the backup was
+     * made, so they are decoded here only to explain a difference.
+     *
+     * @param progress receives the number of bytes after each read
+     * @throws Corrupt if a segment does not match the manifest
+     */
+    static void verify(BackupStorage storage, Link link, LongConsumer progress) throws IOException {
+        for (Segment segment : link.file().segments()) {
+            if (!isUnchanged(storage, link.name(segment), segment, progress)) {
+                try (var reader = open(storage, link, segment)) {
+                    var found = reader.summary(segment.number()).segment();
+                    throw new Corrupt(
+                            "'" + reader.file + "' does not match the manifest: " + found + " instead of " + segment);
+                }
             }
         }
+    }
+
+    private static boolean isUnchanged(BackupStorage storage, String name, Segment expected, LongConsumer progress)
+            throws IOException {
+        var crc = new CRC32C();
+        byte[] buffer = new byte[(int) Math.min(BUFFER_BYTES, expected.bytes() + 1)];
+        long bytes = 0;
+        try (var in = read(storage, name)) {
+            for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+                crc.update(buffer, 0, count);
+                bytes += count;
+                progress.accept(count);
+            }
+        }
+        return bytes == expected.bytes() && Long.toHexString(crc.getValue()).equals(expected.crc32c());
+    }
+
+    /** The number of bytes of the file that were read so far. */
+    long position() {
+        return at;
     }
 
     /** Returns the next batch of events, which may be empty; null at the end of the file. */
@@ -124,17 +156,13 @@ final class ChunkReader implements AutoCloseable {
                 .count();
     }
 
-    /**
-     * Reads to the end of the file, and returns its properties.
-     *
-     * @param baseOf returns the backup that ends at a log index; called if the file has only changes
-     */
-    PartitionFile summary(LongToIntFunction baseOf) throws IOException {
+    /** Reads to the end of the file, which is the segment with this number. */
+    Summary summary(int number) throws IOException {
         while (next() != null) {
             // Reading verifies the checksums.
         }
-        int base = begin.getWhole() ? 0 : baseOf.applyAsInt(begin.getAfterIndex());
-        return PartitionFile.of(begin, base, end, counted, at, whole);
+        var segment = new Segment(number, !begin.getWhole(), counted, at, Long.toHexString(whole.getValue()));
+        return new Summary(segment, begin, end);
     }
 
     private BackupRecord record() throws IOException {
@@ -151,21 +179,19 @@ final class ChunkReader implements AutoCloseable {
         if ((int) crc.getValue() != checksum) {
             throw corrupt("the record at byte " + recordAt + " has a wrong checksum");
         }
-        try (var inflated = new InflaterInputStream(new ByteArrayInputStream(payload))) {
-            byte[] bytes = inflated.readNBytes(MAX_RECORD_BYTES);
-            if (inflated.read() >= 0) {
-                throw corrupt("the record at byte " + recordAt + " is too large");
-            }
-            return BackupRecord.parseFrom(bytes);
-        } catch (ZipException | EOFException | InvalidProtocolBufferException e) {
-            throw corrupt("the record at byte " + recordAt + " cannot be decoded");
+        try {
+            return BackupRecord.parseFrom(format.decompress(payload, MAX_RECORD_BYTES));
+        } catch (IOException e) {
+            throw corrupt("the record at byte " + recordAt + " cannot be decoded: " + e.getMessage());
         }
     }
 
     private byte[] read(int length) throws IOException {
-        byte[] bytes = in.readNBytes(length);
-        if (bytes.length < length) {
-            throw corrupt("it is cut off at byte " + (at + bytes.length));
+        // A corrupt length must not allocate much more than the file has.
+        byte[] bytes = length > BUFFER_BYTES ? in.readNBytes(length) : new byte[length];
+        int found = length > BUFFER_BYTES ? bytes.length : in.readNBytes(bytes, 0, length);
+        if (found < length) {
+            throw corrupt("it is cut off at byte " + (at + found));
         }
         whole.update(bytes);
         at += length;

@@ -1,39 +1,34 @@
 package io.aitta.cli.tools.backup;
 
 import io.aitta.proto.v1.BackupRecord;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;
-import java.util.zip.Deflater;
-import java.util.zip.DeflaterOutputStream;
 
 /**
- * Writes one partition's file: an 8-byte magic number, followed by records. Each record is compressed with zlib, and
+ * Writes one segment: the magic number of its {@link BackupFormat}, followed by records. Each record is compressed, and
  * prefixed with the length and CRC32C of the result (4 bytes each, big-endian). Not thread-safe.
  */
 final class ChunkWriter implements AutoCloseable {
-    static final byte[] MAGIC = "AITTABK2".getBytes(StandardCharsets.US_ASCII);
     static final int HEADER_BYTES = 2 * Integer.BYTES;
 
-    private static final int BUFFER_BYTES = 64 << 10;
-
     private final BackupStorage.Upload out;
-    private final Deflater deflater = new Deflater(Deflater.BEST_SPEED);
+    private final BackupFormat format;
     private boolean isEmpty = true;
 
-    ChunkWriter(BackupStorage storage, String name) throws IOException {
+    ChunkWriter(BackupStorage storage, String name, BackupFormat format) throws IOException {
         this.out = storage.create(name);
+        this.format = format;
     }
 
-    /** Returns the number of bytes that the record takes in the file. */
+    /** Returns the number of bytes by which the file has grown. */
     int write(BackupRecord record) throws IOException {
+        int magicBytes = isEmpty ? BackupFormat.MAGIC_BYTES : 0;
         if (isEmpty) {
-            out.write(MAGIC);
+            out.write(format.magic());
             isEmpty = false;
         }
-        byte[] payload = compress(record.toByteArray());
+        byte[] payload = format.compress(record.toByteArray());
         var crc = new CRC32C();
         crc.update(payload);
         out.write(ByteBuffer.allocate(HEADER_BYTES)
@@ -41,16 +36,7 @@ final class ChunkWriter implements AutoCloseable {
                 .putInt((int) crc.getValue())
                 .array());
         out.write(payload);
-        return HEADER_BYTES + payload.length;
-    }
-
-    private byte[] compress(byte[] bytes) throws IOException {
-        var compressed = new ByteArrayOutputStream();
-        deflater.reset();
-        try (var stream = new DeflaterOutputStream(compressed, deflater, BUFFER_BYTES)) {
-            stream.write(bytes);
-        }
-        return compressed.toByteArray();
+        return magicBytes + HEADER_BYTES + payload.length;
     }
 
     /** Completes the file after its last record. If another run has resumed this backup and was faster, its file stays. */
@@ -60,7 +46,6 @@ final class ChunkWriter implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        deflater.end();
         out.close();
     }
 }

@@ -22,8 +22,8 @@ public record ClusterData(List<User> users, List<StoredScript> scripts) {
     }
 
     /** A resumed backup keeps the file that it has. */
-    void writeTo(BackupStorage storage, String directory) throws IOException {
-        ChecksummedJson.create(storage, directory + FILE, this);
+    void writeTo(BackupStorage storage, String directory, BackupFormat format) throws IOException {
+        ChecksummedJson.create(storage, directory + FILE, format, this);
     }
 
     /**

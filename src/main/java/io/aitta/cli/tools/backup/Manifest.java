@@ -3,8 +3,6 @@ package io.aitta.cli.tools.backup;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
-import io.aitta.proto.v1.BackupBegin;
-import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
@@ -16,7 +14,6 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import java.util.zip.CRC32C;
 
 /**
  * Describes one backup. It is written last: a backup without it is incomplete.
@@ -163,7 +160,19 @@ public record Manifest(
     }
 
     /**
-     * The file of one partition.
+     * One file of a partition's backup, with the records of one stream.
+     *
+     * @param number its position among the partition's segments, starting at 0. The first ones may have been discarded
+     * @param changes whether it has changes from the binlog, instead of rows
+     * @param events the number of changes, or of keys
+     * @param bytes the size of the file, which is compressed
+     * @param crc32c the checksum of the file, in hexadecimal
+     */
+    public record Segment(int number, boolean changes, long events, long bytes, String crc32c) {}
+
+    /**
+     * The backup of one partition. It is one logical file, which is stored in segments. A full backup has segments of
+     * rows. If these were read at different log indexes, it also has the changes from the first index to the last.
      *
      * @param slots those that the partition owned at the end of the file. Changes before a split may be of others too
      * @param splits for each child that was split off during the changes, the index of that entry
@@ -174,8 +183,9 @@ public record Manifest(
      * @param term the term of that entry
      * @param timestampMillis the time of the newest write, on the primary's clock; 0 if there was none
      * @param events changes if there is a base, otherwise keys
-     * @param bytes the size of the file, which is compressed
-     * @param crc32c in hexadecimal
+     * @param bytes the size of all segments
+     * @param crc32c that of the first segment
+     * @param segments in the order in which they were read. Release 0.1.0 lists none, and has one
      */
     public record PartitionFile(
             int partition,
@@ -188,26 +198,12 @@ public record Manifest(
             long timestampMillis,
             long events,
             long bytes,
-            String crc32c) {
-        /**
-         * Describes a file.
-         *
-         * @param base the number of the base backup, if the file is incremental
-         * @param whole the checksum of the whole file
-         */
-        static PartitionFile of(BackupBegin begin, int base, BackupEnd end, long events, long bytes, CRC32C whole) {
-            return new PartitionFile(
-                    begin.getPartition(),
-                    new SlotRange(end.getFirstSlot(), end.getLastSlot()),
-                    new TreeMap<>(end.getSplitsMap()),
-                    begin.getWhole() ? 0 : base,
-                    begin.getAfterIndex(),
-                    end.getPosition().getIndex(),
-                    end.getPosition().getTerm(),
-                    end.getTimestampMillis(),
-                    events,
-                    bytes,
-                    Long.toHexString(whole.getValue()));
+            String crc32c,
+            List<Segment> segments) {
+        public PartitionFile {
+            segments = segments == null
+                    ? List.of(new Segment(0, base != 0, events, bytes, crc32c))
+                    : List.copyOf(segments);
         }
 
         /** Whether this is a full rather than an incremental backup of the partition. */
@@ -232,8 +228,9 @@ public record Manifest(
         }
     }
 
-    /** Returns the name of a partition's file in the repository. */
-    static String fileName(String directory, String table, long epoch, int partition) {
-        return String.format(Locale.ROOT, "%s/%s.%d/%05d.records", directory, table, epoch, partition);
+    /** Returns the name of a segment in the repository. */
+    static String fileName(String directory, String table, long epoch, int partition, int segment) {
+        String suffix = segment == 0 ? "" : "-" + segment;
+        return String.format(Locale.ROOT, "%s/%s.%d/%05d%s.records", directory, table, epoch, partition, suffix);
     }
 }

@@ -111,8 +111,7 @@ final class ReplayedRows implements AutoCloseable {
                     var event = Event.newBuilder()
                             .setKind(Event.Kind.KIND_FIELDS_CHANGED)
                             .setKey(key);
-                    if (header.getType() == ValueType.VALUE_TYPE_HASH
-                            && !header.getValue().isEmpty()) {
+                    if (hasExpiringFields(header)) {
                         addExpiryTime(event, header.getIndex(), name);
                     }
                     event.addFieldsBuilder().setName(name).setValue(ByteString.copyFrom(value));
@@ -120,6 +119,11 @@ final class ReplayedRows implements AutoCloseable {
                 });
             }
         });
+    }
+
+    static boolean hasExpiringFields(Event header) {
+        return header.getType() == ValueType.VALUE_TYPE_HASH
+                && !header.getValue().isEmpty();
     }
 
     /** The expiry times of a hash are stored after all its values, but are restored together with them. */
@@ -138,6 +142,11 @@ final class ReplayedRows implements AutoCloseable {
     private Event assembled(Event header) throws RocksDBException, IOException {
         var string = new Chunks.Assembler(0, Chunks.lengthIn(header.getValue()));
         visit(header.getIndex(), (name, chunk) -> string.add(name, UnsafeByteOperations.unsafeWrap(chunk)));
+        return asString(header, string);
+    }
+
+    /** Returns the event that sets a chunked string as a whole. */
+    static Event asString(Event header, Chunks.Assembler string) {
         return header.toBuilder()
                 .setKind(Event.Kind.KIND_SET)
                 .setValue(string.bytes())

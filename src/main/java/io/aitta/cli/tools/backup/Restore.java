@@ -18,7 +18,6 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,6 +26,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Restores tables to their state in a backup, or at a time between two backups, and then scripts and users. It first verifies all files that it
@@ -35,7 +35,6 @@ import java.util.function.Consumer;
  * threads.
  */
 public final class Restore {
-    private static final int MAX_ROWS = 2_048;
     private static final int TRIES = 10;
 
     /**
@@ -87,11 +86,30 @@ public final class Restore {
     /** @param replicas the current number of replicas; below the previous number if the cluster has fewer nodes */
     public record Restored(String table, String as, int partitions, int replicas, int replicasBefore) {}
 
-    /** The progress of a restore. Rows are keys. */
-    public record State(int partitionsDone, int partitions, long rows, long bytes) {}
+    /** The passes over the files of the backup, in their order. */
+    public enum Phase {
+        VERIFY,
+        DRY_RUN,
+        WRITE
+    }
+
+    /**
+     * The progress of a restore.
+     *
+     * @param rows the keys that were written
+     * @param bytes their size
+     * @param done the bytes of the files that this phase has read
+     * @param total the bytes that this phase reads
+     */
+    public record State(Phase phase, long rows, long bytes, long done, long total) {}
 
     /** @param exists whether the target table existed before the restore */
-    private record Plan(TableBackup table, String as, boolean exists, Map<SlotRange, List<Link>> partitions) {}
+    private record Plan(TableBackup table, String as, boolean exists, Map<SlotRange, List<Link>> partitions) {
+        /** A file from before a split occurs once for each partition that needs it. */
+        Stream<Link> files() {
+            return partitions.values().stream().flatMap(List::stream);
+        }
+    }
 
     private final BackupRepository repository;
     private final RestoreTarget target;
@@ -102,17 +120,19 @@ public final class Restore {
 
     private final List<String> warnings = new ArrayList<>();
 
-    /** Whether all checks have passed. */
-    private boolean isWriting;
+    private Phase phase = Phase.VERIFY;
 
     /** Of the tables that are complete. */
     private Totals totals = Totals.NONE;
 
-    private int done;
-    private int total;
+    /** Of the table that is being written. */
+    private Totals ofTable = Totals.NONE;
+
+    private long done;
+    private long total;
     private volatile boolean stopped;
 
-    /** @param listener receives the progress after each row */
+    /** @param listener receives the progress after each row, and after each read of a file */
     public Restore(BackupRepository repository, RestoreTarget target, Options options, Consumer<State> listener) {
         this.repository = repository;
         this.target = target;
@@ -141,17 +161,15 @@ public final class Restore {
         rejectIfPartial(manifest, catalog);
         var clusterData = options.scope().tablesOnly() ? ClusterData.NONE : ClusterData.of(repository, manifest);
         var plans = plans(chain, manifest);
-        for (Plan plan : plans) {
-            check(plan);
-        }
+        plans.forEach(this::check);
+        verify(plans);
         var clock = clusterClock();
         if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
             dryRun(plans, clock);
         }
         // The cluster may reject a table, so all are created or altered before any loses its data.
         var restored = plans.stream().map(this::prepare).toList();
-        isWriting = true;
-        total = plans.stream().mapToInt(plan -> plan.partitions().size()).sum();
+        begin(Phase.WRITE, plans.stream().flatMap(Plan::files));
         for (Plan plan : plans) {
             write(plan, clock);
         }
@@ -247,8 +265,8 @@ public final class Restore {
         return plans;
     }
 
-    /** Verifies all files that are needed, and that no existing data would be lost. */
-    private void check(Plan plan) throws IOException {
+    /** Checks that the backup has the whole table, and that no existing data would be lost. */
+    private void check(Plan plan) {
         if (!plan.table().hasAllSlots()) {
             throw new BackupException.Corrupt(
                     "the backup lacks some partitions of table '" + plan.table().name() + "'");
@@ -257,10 +275,16 @@ public final class Restore {
             throw new BackupException("the table '" + plan.as()
                     + "' has data; --overwrite removes it first, --as restores" + " to another table");
         }
-        for (Link link : new LinkedHashSet<>(
-                plan.partitions().values().stream().flatMap(List::stream).toList())) {
-            ChunkReader.verify(repository.storage(), link);
-            checkStopped();
+    }
+
+    private void verify(List<Plan> plans) throws IOException {
+        var files = new LinkedHashMap<String, Link>();
+        plans.stream()
+                .flatMap(Plan::files)
+                .forEach(link -> files.put(link.name(link.file().segments().get(0)), link));
+        begin(Phase.VERIFY, files.values().stream());
+        for (Link link : files.values()) {
+            ChunkReader.verify(repository.storage(), link, this::advance);
         }
     }
 
@@ -282,8 +306,9 @@ public final class Restore {
                     return CompletableFuture.completedStage(true);
                 },
                 clock);
+        begin(Phase.DRY_RUN, plans.stream().flatMap(Plan::files));
         for (Plan plan : plans) {
-            pump(plan, measuring, now -> {}, () -> {});
+            pump(plan, measuring, now -> {});
         }
         for (Plan plan : plans) {
             if (plan.exists()) {
@@ -340,7 +365,11 @@ public final class Restore {
             }
             var sink =
                     BackupRows.unlessExpired((key, row) -> target.write(plan.as(), row, key.expiresAtMillis()), clock);
-            totals = totals.plus(pump(plan, sink, now -> inform(totals.plus(now)), () -> done++));
+            totals = totals.plus(pump(plan, sink, now -> {
+                ofTable = now;
+                advance(0);
+            }));
+            ofTable = Totals.NONE;
         } finally {
             if (hasValueLimit(plan)) {
                 target.alter(plan.as(), plan.table());
@@ -349,11 +378,10 @@ public final class Restore {
     }
 
     /** Any failure aborts it, and it is not resumed: a table with a part of its keys must be overwritten. */
-    private Totals pump(Plan plan, Pump.Sink<BackupRows.Key> sink, Consumer<Totals> afterRow, Runnable afterPartition)
-            throws IOException {
+    private Totals pump(Plan plan, Pump.Sink<BackupRows.Key> sink, Consumer<Totals> afterRow) throws IOException {
         var pump = new Pump<BackupRows.Key>(
                 sink,
-                new WriteWindow<>(MAX_ROWS, TRIES),
+                new WriteWindow<>(Pump.MAX_ROWS, TRIES),
                 Checkpoint.none(),
                 failure -> {
                     throw failure.cause().orElseThrow();
@@ -361,9 +389,14 @@ public final class Restore {
                 afterRow.andThen(now -> checkStopped()));
         pump.run(new BackupRows(events -> {
             for (var partition : plan.partitions().entrySet()) {
-                new ChangeReplay(repository.storage(), options.temporary(), partition.getKey(), untilMillis)
-                        .run(partition.getValue(), events);
-                afterPartition.run();
+                var replay = new ChangeReplay(
+                        repository.storage(),
+                        options.temporary(),
+                        partition.getKey(),
+                        partition.getValue(),
+                        untilMillis,
+                        this::advance);
+                replay.run(events);
             }
         }));
         return pump.totals();
@@ -372,14 +405,23 @@ public final class Restore {
     private void checkStopped() {
         if (stopped) {
             throw new BackupException(
-                    isWriting
+                    phase == Phase.WRITE
                             ? "the restore was stopped and is incomplete; --overwrite deletes its data and starts again"
                             : "the restore was stopped before it had changed anything");
         }
     }
 
-    private void inform(Totals now) {
-        listener.accept(new State(done, total, now.written(), now.bytes()));
+    private void begin(Phase next, Stream<Link> files) {
+        phase = next;
+        done = 0;
+        total = files.mapToLong(link -> link.file().bytes()).sum();
+    }
+
+    private void advance(long fileBytes) {
+        done += fileBytes;
+        var now = totals.plus(ofTable);
+        listener.accept(new State(phase, now.written(), now.bytes(), done, total));
+        checkStopped();
     }
 
     /** Reads the cluster's time once, and advances it by the monotonic clock. */

@@ -1,16 +1,22 @@
 package io.aitta.cli.tools.backup;
 
 import com.google.common.base.Throwables;
+import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import io.aitta.config.ConfigException;
 import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -25,13 +31,20 @@ import software.amazon.awssdk.utils.Md5Utils;
 
 /**
  * Backups below a prefix of an S3 bucket. Objects move in parts that are held in memory, so nothing is staged on disk,
- * and the SDK can retry each request. There are no locks: {@code If-None-Match} decides who gets a name.
+ * and the SDK can retry each request. Several parts are in flight, because one connection to S3 carries less than
+ * 100 MB/s. There are no locks: {@code If-None-Match} decides who gets a name.
  */
 final class S3Storage implements BackupStorage {
     private static final Pattern URL = Pattern.compile("s3://([A-Za-z0-9][A-Za-z0-9._-]{2,62})((?:/[\\w.=+@-]+)*)/?");
 
-    /** An object has at most 10,000 parts. Each thousand is larger by this much, which allows for 430 GiB. */
+    /**
+     * An object has at most 10,000 parts. Each thousand is larger by this much, which allows for 430 GiB. That only
+     * limits a partition that is stored as a single segment.
+     */
     static final int PART_BYTES = 8 << 20;
+
+    /** The limit for the parts of one object that are sent or fetched in the background. */
+    private static final int IN_FLIGHT_BYTES = 3 * PART_BYTES;
 
     private static final int NOT_FOUND = 404;
     private static final int CONFLICT = 409;
@@ -41,6 +54,8 @@ final class S3Storage implements BackupStorage {
 
     private final S3Client s3;
     private final String bucket;
+    private final ExecutorService transfers = Executors.newCachedThreadPool(
+            new ThreadFactoryBuilder().setNameFormat("aitta-s3-%d").setDaemon(true).build());
 
     /** Empty, or ends with a slash. */
     private final String prefix;
@@ -157,6 +172,7 @@ final class S3Storage implements BackupStorage {
 
     @Override
     public void close() {
+        transfers.shutdownNow();
         s3.close();
     }
 
@@ -164,7 +180,8 @@ final class S3Storage implements BackupStorage {
     private final class Download extends InputStream {
         private final String name;
         private ByteBuffer part = ByteBuffer.allocate(0);
-        private long fetched;
+        private final ArrayDeque<CompletableFuture<Optional<ByteBuffer>>> ahead = new ArrayDeque<>();
+        private long requested;
         private boolean hasMore = true;
 
         Download(String name) {
@@ -172,14 +189,24 @@ final class S3Storage implements BackupStorage {
         }
 
         void fetch() throws NoSuchFileException {
-            part = call("read", name, () -> ifFound(this::nextRange))
-                    .orElseThrow(() -> new NoSuchFileException(locate(name)));
-            fetched += part.remaining();
+            if (ahead.isEmpty()) {
+                requestNext();
+            }
+            part = await(ahead.remove()).orElseThrow(() -> new NoSuchFileException(locate(name)));
             hasMore = part.remaining() == PART_BYTES;
+            while (hasMore && ahead.size() < IN_FLIGHT_BYTES / PART_BYTES) {
+                requestNext();
+            }
         }
 
-        private ByteBuffer nextRange() {
-            String range = "bytes=" + fetched + "-" + (fetched + PART_BYTES - 1);
+        private void requestNext() {
+            long from = requested;
+            requested += PART_BYTES;
+            ahead.add(inBackground("read", name, () -> ifFound(() -> rangeAt(from))));
+        }
+
+        private ByteBuffer rangeAt(long from) {
+            String range = "bytes=" + from + "-" + (from + PART_BYTES - 1);
             try {
                 return s3.getObjectAsBytes(
                                 get -> get.bucket(bucket).key(prefix + name).range(range))
@@ -219,7 +246,7 @@ final class S3Storage implements BackupStorage {
     private final class PartUpload implements Upload {
         private final String name;
         private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
-        private final List<CompletedPart> parts = new ArrayList<>();
+        private final List<CompletableFuture<CompletedPart>> parts = new ArrayList<>();
 
         /** Null unless a multipart upload is open. */
         private String uploadId;
@@ -250,21 +277,24 @@ final class S3Storage implements BackupStorage {
                                         create -> create.bucket(bucket).key(prefix + name)))
                         .uploadId();
             }
+            int maxInFlight = Math.max(1, IN_FLIGHT_BYTES / Math.max(PART_BYTES, buffer.size()));
+            parts.subList(0, Math.max(0, parts.size() + 1 - maxInFlight)).forEach(S3Storage::await);
             byte[] bytes = buffer.toByteArray();
             int number = parts.size() + 1;
-            var sent = call(
-                    "write",
-                    name,
-                    () -> s3.uploadPart(
-                            part -> part.bucket(bucket)
-                                    .key(prefix + name)
-                                    .uploadId(uploadId)
-                                    .partNumber(number)
-                                    .contentMD5(Md5Utils.md5AsBase64(bytes)),
-                            RequestBody.fromBytes(bytes)));
-            parts.add(
-                    CompletedPart.builder().partNumber(number).eTag(sent.eTag()).build());
+            String upload = uploadId;
+            parts.add(inBackground("write", name, () -> upload(upload, number, bytes)));
             buffer.reset();
+        }
+
+        private CompletedPart upload(String upload, int number, byte[] bytes) {
+            var sent = s3.uploadPart(
+                    part -> part.bucket(bucket)
+                            .key(prefix + name)
+                            .uploadId(upload)
+                            .partNumber(number)
+                            .contentMD5(Md5Utils.md5AsBase64(bytes)),
+                    RequestBody.fromBytes(bytes));
+            return CompletedPart.builder().partNumber(number).eTag(sent.eTag()).build();
         }
 
         @Override
@@ -279,10 +309,11 @@ final class S3Storage implements BackupStorage {
                         RequestBody.fromBytes(bytes)));
             }
             sendPart();
+            var sent = parts.stream().map(S3Storage::await).toList();
             boolean isCreated = ifAbsent(condition -> s3.completeMultipartUpload(complete -> complete.bucket(bucket)
                     .key(prefix + name)
                     .uploadId(uploadId)
-                    .multipartUpload(upload -> upload.parts(parts))
+                    .multipartUpload(upload -> upload.parts(sent))
                     .ifNoneMatch(condition)));
             if (isCreated) {
                 uploadId = null;
@@ -315,8 +346,26 @@ final class S3Storage implements BackupStorage {
         @Override
         public void close() {
             if (uploadId != null) {
+                // S3 may keep a part that arrives after the abort. Its outcome no longer matters.
+                parts.forEach(part -> part.handle((sent, failure) -> sent).join());
                 abort(name, uploadId);
             }
+        }
+    }
+
+    private <T> CompletableFuture<T> inBackground(String action, String name, Supplier<T> request) {
+        return CompletableFuture.supplyAsync(() -> call(action, name, request), transfers);
+    }
+
+    private static <T> T await(CompletableFuture<T> transfer) {
+        try {
+            return transfer.get();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new BackupException("interrupted", e);
+        } catch (ExecutionException e) {
+            Throwables.throwIfUnchecked(e.getCause());
+            throw new IllegalStateException(e.getCause());
         }
     }
 

@@ -49,7 +49,8 @@ class BackupCreatorTest extends BackupFixture {
                 options,
                 state -> {},
                 trouble -> {},
-                new PartitionBackup.Timeout(TIMEOUT, TIMEOUT, Duration.ofMillis(1)));
+                new PartitionBackup.Timeout(TIMEOUT, TIMEOUT, Duration.ofMillis(1)),
+                PartitionBackup.SEGMENT_BYTES);
     }
 
     @Test

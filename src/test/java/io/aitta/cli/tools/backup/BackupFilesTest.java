@@ -142,7 +142,7 @@ class BackupFilesTest extends BackupFixture {
         restoreIsRejectedNaming(file);
         Files.writeString(file, before.substring(0, before.length() / 2));
         assertThat(problems()).singleElement().asString().contains(file.toString());
-        Files.writeString(file, before.replaceFirst("\"format\" : 4", "\"format\" : 9"));
+        Files.writeString(file, before.replaceFirst("\"format\" : 5", "\"format\" : 9"));
         assertThat(problems()).singleElement().asString().contains(file.toString(), "format 9");
         Files.writeString(file, before);
         Path clusterData = directoryOf(root, 2).resolve("cluster.json");

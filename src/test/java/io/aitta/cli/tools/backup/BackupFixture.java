@@ -7,8 +7,8 @@ import io.aitta.SingleNodeFixture;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.WriteOutcome;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.io.IOException;
@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -50,6 +51,10 @@ abstract class BackupFixture extends SingleNodeFixture {
         final List<String> readings = new CopyOnWriteArrayList<>();
 
         volatile Fault fault = NO_FAULT;
+        /** Called before a request is sent to the node. */
+        volatile Consumer<ReadPartitionRequest> beforeRead = request -> {};
+        /** The version that the cluster seems to have; 0 for the real one. */
+        volatile int clusterVersion;
         /** Whether all data is sent instead of changes, as by a node that no longer keeps these. */
         volatile boolean hasTrimmedChanges;
         /** The replicas that tables seem to have, as in a larger cluster. */
@@ -75,13 +80,20 @@ abstract class BackupFixture extends SingleNodeFixture {
                     .filter(table -> !table.getName().equals("default"))
                     .map(table -> table.toBuilder().setReplicas(replicas).build())
                     .toList();
-            return topology.toBuilder().clearTables().addAllTables(tables).build();
+            return topology.toBuilder()
+                    .clearTables()
+                    .addAllTables(tables)
+                    .setClusterVersion(clusterVersion == 0 ? topology.getClusterVersion() : clusterVersion)
+                    .build();
         }
 
         @Override
-        public Reading read(Table table, int partition, Optional<BackupPosition> after) {
+        public Reading read(Table table, ReadPartitionRequest request) {
+            int partition = request.getPartition();
             readings.add(table.getName() + "/" + partition);
-            var reading = node.read(table, partition, hasTrimmedChanges ? Optional.empty() : after);
+            beforeRead.accept(request);
+            var reading = node.read(
+                    table, hasTrimmedChanges ? request.toBuilder().clearAfter().build() : request);
             return new Reading() {
                 private int number;
 

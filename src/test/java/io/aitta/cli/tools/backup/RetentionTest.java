@@ -28,11 +28,11 @@ class RetentionTest {
     private void backUp(Scope scope, int... bases) throws IOException {
         int number = newest == null ? 1 : newest.number() + 1;
         var files = IntStream.of(bases)
-                .mapToObj(base -> new PartitionFile(0, SlotRange.ALL, Map.of(), base, 0, 0, 0, 0, 0, 0, "0"))
+                .mapToObj(base -> new PartitionFile(0, SlotRange.ALL, Map.of(), base, 0, 0, 0, 0, 0, 0, "0", List.of()))
                 .toList();
         var table = new TableBackup("t", 1, true, 1, Map.of(), TableOptions.getDefaultInstance(), files);
         newest = new Manifest(number, beginRun(number), "cluster", 0, 0, scope, List.of(table));
-        BackupRepository.in(root).complete(newest);
+        BackupRepository.in(root).complete(newest, BackupFormat.SEGMENTED);
     }
 
     private String beginRun(int number) throws IOException {

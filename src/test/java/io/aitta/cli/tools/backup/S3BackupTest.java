@@ -246,9 +246,11 @@ class S3BackupTest extends BackupFixture {
         environment.put(
                 "AWS_ENDPOINT_URL", "http://127.0.0.1:" + server.getAddress().getPort());
         try (var storage = S3Storage.open(url, environment)) {
-            assertThat(ChecksummedJson.create(storage, "file", "first")).isTrue();
+            assertThat(ChecksummedJson.create(storage, "file", BackupFormat.SEGMENTED, "first"))
+                    .isTrue();
             assertThat(exists).isTrue();
-            assertThat(ChecksummedJson.create(storage, "file", "second")).isFalse();
+            assertThat(ChecksummedJson.create(storage, "file", BackupFormat.SEGMENTED, "second"))
+                    .isFalse();
         } finally {
             server.stop(0);
         }
@@ -256,7 +258,7 @@ class S3BackupTest extends BackupFixture {
 
     /** This decides between two runs that complete in the same instant. */
     @ParameterizedTest
-    @ValueSource(ints = {0, 100, S3Storage.PART_BYTES, S3Storage.PART_BYTES + 1})
+    @ValueSource(ints = {0, 100, S3Storage.PART_BYTES, S3Storage.PART_BYTES + 1, 4 * S3Storage.PART_BYTES + 1})
     void aFileIsReadAsItWasWrittenAndNeverReplaced(int size) throws IOException {
         var bytes = new byte[size];
         new Random(size).nextBytes(bytes);

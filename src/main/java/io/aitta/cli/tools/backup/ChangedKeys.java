@@ -1,0 +1,69 @@
+package io.aitta.cli.tools.backup;
+
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
+import com.google.common.hash.BloomFilter;
+import com.google.protobuf.ByteString;
+import io.aitta.proto.v1.Event;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * The keys that a restore's changes affect, in bounded memory. It may report too many keys as changed, which only sends
+ * them through the temporary database. Not thread-safe.
+ */
+final class ChangedKeys {
+    /** The filter for this many keys takes 120 MB. With more keys, its rate of false positives rises. */
+    private static final long MAX_KEYS = 100_000_000;
+
+    private static final double FALSE_POSITIVES = 0.01;
+
+    /** The limit for the bounds of all deleted ranges. Beyond it, every key counts as changed. */
+    private static final long MAX_RANGE_BYTES = 32 << 20;
+
+    private static final int RANGE_OVERHEAD_BYTES = 200;
+
+    private final BloomFilter<ByteString> keys;
+    private final RangeSet<String> deleted = TreeRangeSet.create();
+    private long rangeBytes;
+    private boolean isEmpty = true;
+
+    /** @param changes an upper bound for the number of changes that will be added */
+    ChangedKeys(long changes) {
+        keys = BloomFilter.create(
+                (key, hash) -> hash.putBytes(key.toByteArray()), Math.min(changes, MAX_KEYS), FALSE_POSITIVES);
+    }
+
+    void add(Event change) {
+        isEmpty = false;
+        if (change.getKind() != Event.Kind.KIND_RANGE_DELETED) {
+            keys.put(change.getKey());
+        } else if (rangeBytes <= MAX_RANGE_BYTES) {
+            String from = comparable(change.getKey());
+            String to = comparable(change.getTo());
+            if (to.isEmpty() || from.compareTo(to) < 0) {
+                deleted.add(to.isEmpty() ? Range.atLeast(from) : Range.closedOpen(from, to));
+            }
+            rangeBytes += from.length() + to.length() + RANGE_OVERHEAD_BYTES;
+        }
+    }
+
+    boolean isEmpty() {
+        return isEmpty;
+    }
+
+    /** If this is false, no change affects the key, except perhaps the deletion of a range. */
+    boolean mayContain(ByteString key) {
+        return !isEmpty && (rangeBytes > MAX_RANGE_BYTES || keys.mightContain(key));
+    }
+
+    /** Exact for each key for which {@link #mayContain} is false. */
+    boolean isInDeletedRange(ByteString key) {
+        return !deleted.isEmpty() && deleted.contains(comparable(key));
+    }
+
+    /** With one character for each byte, strings are ordered as keys are. */
+    private static String comparable(ByteString key) {
+        return key.toString(StandardCharsets.ISO_8859_1);
+    }
+}

@@ -18,6 +18,7 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.UnaryOperator;
@@ -62,8 +63,8 @@ public final class Journal implements AutoCloseable {
     }
 
     /**
-     * Opens the journal that {@code aitta.journal} describes, and creates it if there is none. Blocks for about as long
-     * as it takes to read its files once.
+     * Opens the journal that {@code aitta.journal} describes, and creates it if there is none. Blocks while it reads
+     * the newest segments, and a summary of each older one.
      *
      * @param corruption notified if a later read or write detects corruption
      * @throws JournalException if it is corrupt, in use, of another version, not reachable or not writable
@@ -179,6 +180,18 @@ public final class Journal implements AutoCloseable {
 
     private Stream<JournalEngine.Status> statuses() {
         return engines().stream().map(JournalEngine::status);
+    }
+
+    /** The size of the segment files on disk; 0 if all binlogs are in SQL. Never blocks. */
+    public long segmentBytes() {
+        return segments == null ? 0 : segments.sizeBytes();
+    }
+
+    /** The most bytes that the segment files can retain; empty if all binlogs are in SQL. Never blocks. */
+    public OptionalLong maxSegmentBytes() {
+        return segments == null
+                ? OptionalLong.empty()
+                : OptionalLong.of(segments.reader().maxLiveBytes());
     }
 
     /** Starts reclaiming the space of deleted rows more aggressively than usual. Does not block. */

@@ -8,12 +8,14 @@ import io.aitta.storage.rocksdb.CorruptDataException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.ObjLongConsumer;
 import java.util.zip.CRC32C;
@@ -68,9 +70,15 @@ final class Segment implements Closeable {
 
     final long number;
     final int previousLength;
+    private final Disk disk;
     private final Path path;
-    private final FileChannel file;
+    private final byte[] header;
     private final long salt;
+
+    /** Null once the segment has an index file. Each read then opens the file, so that old segments need no descriptors. */
+    private volatile FileChannel file;
+
+    private volatile SegmentIndexFile indexFile;
 
     /** The end of the last durable frame. */
     private volatile int length = HEADER_BYTES;
@@ -81,13 +89,15 @@ final class Segment implements Closeable {
     /** The size of the records that the index refers to. */
     int liveBytes;
 
-    private Segment(Path path, FileChannel file, ByteBuffer header) throws IOException {
+    private Segment(Disk disk, Path path, FileChannel file, ByteBuffer header) throws IOException {
+        this.disk = disk;
         this.path = path;
         this.file = file;
+        this.header = header.array();
         salt = header.getLong(4);
         number = header.getLong(12);
         previousLength = header.getInt(20);
-        fileBytes = (int) Math.min(file.size(), Location.MAX_SEGMENT_BYTES);
+        fileBytes = (int) Math.min(file == null ? Files.size(path) : file.size(), Location.MAX_SEGMENT_BYTES);
     }
 
     /**
@@ -104,7 +114,7 @@ final class Segment implements Closeable {
             write(file, header, 0);
             file.force(false);
             directory.force(true);
-            return new Segment(path, file, header);
+            return new Segment(disk, path, file, header);
         } catch (IOException | RuntimeException e) {
             file.close();
             throw e;
@@ -122,11 +132,43 @@ final class Segment implements Closeable {
             if (header.getInt(0) != crc(header, 0, HEADER_BYTES) || header.getLong(12) != number) {
                 throw new CorruptDataException("checksum mismatch in the header of " + path);
             }
-            return new Segment(path, file, header);
+            return new Segment(disk, path, file, header);
         } catch (IOException | RuntimeException e) {
             file.close();
             throw e;
         }
+    }
+
+    /** An old segment as its index file describes it, without reading it; empty if the segment's file does not match. */
+    static Optional<Segment> of(Disk disk, Path path, long number, SegmentIndexFile.Summary summary)
+            throws IOException {
+        if (!Files.exists(path)) {
+            return Optional.empty();
+        }
+        var segment = new Segment(disk, path, null, ByteBuffer.wrap(summary.segmentHeader()));
+        segment.length = summary.length();
+        segment.indexFile = summary.file();
+        return segment.number == number && segment.fileBytes >= segment.length
+                ? Optional.of(segment)
+                : Optional.empty();
+    }
+
+    /** The first {@link #HEADER_BYTES} of the file. The caller must not modify them. */
+    byte[] header() {
+        return header;
+    }
+
+    /** Null if the segment has none. */
+    SegmentIndexFile indexFile() {
+        return indexFile;
+    }
+
+    /** Records that the segment, which gets no more frames, now has an index file, and closes the segment's file. */
+    void indexedBy(SegmentIndexFile written) throws IOException {
+        var open = file;
+        indexFile = written;
+        file = null;
+        open.close();
     }
 
     int length() {
@@ -403,7 +445,7 @@ final class Segment implements Closeable {
     void read(long[] locations, int from, int to, List<SegmentRecord> records) throws IOException {
         int start = Location.offset(locations[from]);
         var bytes = ByteBuffer.allocate(Math.min(Location.end(locations[to - 1]), length) - start);
-        read(file, path, bytes, start);
+        readAt(bytes, start);
         toggleSalt(bytes, start);
         for (int i = from; i < to; i++) {
             int at = Location.offset(locations[i]) - start;
@@ -412,6 +454,24 @@ final class Segment implements Closeable {
             }
             int size = bytes.getInt(at + 4);
             records.add(SegmentRecord.decode(bytes.slice(at + RECORD_HEADER_BYTES, size - RECORD_HEADER_BYTES)));
+        }
+    }
+
+    private void readAt(ByteBuffer bytes, int offset) throws IOException {
+        var open = file;
+        if (open != null) {
+            try {
+                read(open, path, bytes, offset);
+                return;
+            } catch (ClosedChannelException e) {
+                if (file != null) {
+                    throw e;
+                }
+                // The segment has just got its index file.
+            }
+        }
+        try (var reopened = disk.open(path, READ)) {
+            read(reopened, path, bytes.clear(), offset);
         }
     }
 
@@ -445,7 +505,10 @@ final class Segment implements Closeable {
 
     @Override
     public void close() throws IOException {
-        file.close();
+        var open = file;
+        if (open != null) {
+            open.close();
+        }
     }
 
     void delete() throws IOException {

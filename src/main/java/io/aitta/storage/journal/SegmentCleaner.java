@@ -87,14 +87,15 @@ final class SegmentCleaner {
     }
 
     private void rewriteSome(Segment segment, long nanos) throws IOException {
-        if (source != segment) {
-            locations = log.index().liveIn(SegmentLog.slotOf(segment.number));
-            next = 0;
-        }
+        boolean begins = source != segment;
         // If this step fails, the next one starts over from the index.
         source = null;
         List<SegmentRecord> live;
         try {
+            if (begins) {
+                locations = log.liveIn(segment);
+                next = 0;
+            }
             live = readSome(nanos);
         } catch (IOException e) {
             // New writes do not depend on this file, so they continue.

@@ -1,30 +1,115 @@
 package io.aitta.storage.journal;
 
+import io.aitta.storage.journal.SegmentIndexFile.Contents;
+import io.aitta.storage.journal.SegmentIndexFile.EventRun;
+import io.aitta.storage.journal.SegmentIndexFile.OtherRecord;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.LongConsumer;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
 
 /**
- * The {@link Location} of each live record of a {@link SegmentLog}. It is only in memory, and takes about 9 bytes for
- * an event. Recovery and the writer both change it by {@link #apply}, so a restart arrives at the same state. A record
- * that is written again replaces its older copy.
+ * Finds the live records of a {@link SegmentLog}. The events of a binlog are kept as runs, each within one segment. The
+ * {@link Location} of each event is in the heap only for the newest segments, and then moves to the segment's
+ * {@link SegmentIndexFile}. Recovery and the writer both change the index by {@link #apply} and {@link #load}, so a restart
+ * arrives at the same state. A record that is written again replaces its older copy.
  *
  * <p>One thread changes it; any thread may read it.
  */
 final class SegmentIndex {
-    private static final int PAGE_EVENTS = 128;
+    /** The approximate heap that a run takes without its locations. */
+    static final int RUN_HEAP_BYTES = 48;
+
+    /** The maximum number of events in a slice for a reader. */
+    private static final int MAX_SLICE_EVENTS = 4096;
 
     record Snapshot(long sequenceNumber, long writtenAtMillis, long location) {}
 
+    /**
+     * Consecutive events of a binlog in one segment.
+     *
+     * @param position of the first event among the locations of the segment's index file
+     * @param locations null if they are in that file
+     */
+    record Slice(int slot, long first, int count, int position, long[] locations) {}
+
+    /** Counts the live bytes of each segment. */
+    interface LiveBytes {
+        void add(int slot, int change);
+    }
+
+    /** Consecutive live events of a binlog in one segment, in the order of their offsets. */
+    private static final class Run {
+        final int slot;
+        long first;
+        int count;
+        int bytes;
+        /** Where the first event's location is: in {@link #locations}, or in the index file if that is null. */
+        int position;
+
+        long[] locations;
+
+        Run(int slot, long first, int count, int position, long[] locations) {
+            this.slot = slot;
+            this.first = first;
+            this.count = count;
+            this.position = position;
+            this.locations = locations;
+        }
+
+        /** The sequence number after the last event. */
+        long end() {
+            return first + count;
+        }
+
+        void add(long location) {
+            if (position + count == locations.length) {
+                locations = Arrays.copyOf(locations, 2 * locations.length);
+            }
+            locations[position + count++] = location;
+            bytes += Location.length(location);
+        }
+
+        /** Returns the size of the removed events. Without locations it is an estimate, which adds up to the run's size. */
+        int removeFirst(int events) {
+            int removed = locations == null
+                    ? (int) ((long) bytes * events / count)
+                    : Arrays.stream(locations, position, position + events)
+                            .mapToInt(Location::length)
+                            .sum();
+            first += events;
+            position += events;
+            count -= events;
+            bytes -= removed;
+            return removed;
+        }
+
+        Slice slice(int skipped, int events) {
+            int from = position + skipped;
+            long[] copy = locations == null ? null : Arrays.copyOfRange(locations, from, from + events);
+            return new Slice(slot, first + skipped, events, from, copy);
+        }
+    }
+
+    private record OwnedRun(String persistenceId, Run run) {}
+
+    /** What the index file of a segment will have. Runs whose events were all removed stay here, empty. */
+    private record Unfiled(List<OtherRecord> records, List<OwnedRun> runs) {
+        Stream<OwnedRun> liveRuns() {
+            return runs.stream().filter(owned -> owned.run().count > 0);
+        }
+    }
+
     private static final class Binlog {
-        /** The locations of events, by sequence number divided by the page's size. 0: no event. */
-        final TreeMap<Long, long[]> pages = new TreeMap<>();
+        /** In the order of their sequence numbers. None is empty. */
+        final ArrayList<Run> runs = new ArrayList<>();
 
         final TreeMap<Long, Snapshot> snapshots = new TreeMap<>();
         /** The highest sequence number of an event, even if it was deleted. */
@@ -36,37 +121,96 @@ final class SegmentIndex {
          * {@code highest}.
          */
         long deletion;
+
+        /** The position in {@link #runs} of the first run with this event or a later one. */
+        int runFrom(long sequenceNumber) {
+            int high = runs.size();
+            int low = high > 0 && runs.get(high - 1).end() <= sequenceNumber ? high : 0;
+            while (low < high) {
+                int middle = (low + high) >>> 1;
+                if (runs.get(middle).end() > sequenceNumber) {
+                    high = middle;
+                } else {
+                    low = middle + 1;
+                }
+            }
+            return low;
+        }
+
+        /** The locations of the live records that are not events. */
+        LongStream otherLocations() {
+            return LongStream.concat(snapshots.values().stream().mapToLong(Snapshot::location), LongStream.of(deletion))
+                    .filter(location -> location != 0);
+        }
     }
 
     private static final Binlog EMPTY = new Binlog();
 
     private final Map<String, Binlog> binlogs = new HashMap<>();
-    private final LongConsumer onLive;
-    private final LongConsumer onDead;
+    /** The segments without an index file, by slot. */
+    private final Map<Integer, Unfiled> unfiled = new HashMap<>();
 
-    /** The listeners receive a record's location when it becomes live and when it becomes garbage. */
-    SegmentIndex(LongConsumer onLive, LongConsumer onDead) {
-        this.onLive = onLive;
-        this.onDead = onDead;
+    private final LiveBytes liveBytes;
+    private int runCount;
+
+    SegmentIndex(LiveBytes liveBytes) {
+        this.liveBytes = liveBytes;
     }
 
+    // ---- changes ------------------------------------------------------------------------------------------------
+
+    /** Applies a record of a segment that has no index file. */
     synchronized void apply(SegmentRecord.Key record, long location) {
+        if (record.kind() == SegmentRecord.Kind.EVENT) {
+            addEvent(record.persistenceId(), record.sequenceNumber(), location);
+        } else {
+            unfiled(Location.slot(location)).records().add(new OtherRecord(record, location));
+            applyOther(record, location);
+        }
+    }
+
+    /** Applies all records of a segment from its index file. */
+    synchronized void load(int slot, Contents contents) {
+        contents.records().forEach(record -> applyOther(record.key(), record.location()));
+        int position = 0;
+        for (var events : contents.runs()) {
+            String id = events.persistenceId();
+            var binlog = binlogs.computeIfAbsent(id, unused -> new Binlog());
+            var run = new Run(slot, events.first(), events.count(), position, null);
+            run.bytes = events.bytes();
+            insert(id, binlog, removeEvents(id, binlog, run.first, run.end()), run);
+            liveBytes.add(slot, run.bytes);
+            binlog.highest = Math.max(binlog.highest, run.end() - 1);
+            position += run.count;
+        }
+    }
+
+    private void addEvent(String id, long number, long location) {
+        var binlog = binlogs.computeIfAbsent(id, unused -> new Binlog());
+        int slot = Location.slot(location);
+        int at = removeEvents(id, binlog, number, number + 1);
+        var run = at == 0 ? null : binlog.runs.get(at - 1);
+        if (run == null || run.slot != slot || run.end() != number) {
+            run = new Run(slot, number, 0, 0, new long[2]);
+            insert(id, binlog, at, run);
+        }
+        run.add(location);
+        liveBytes.add(slot, Location.length(location));
+        binlog.highest = Math.max(binlog.highest, number);
+    }
+
+    private void applyOther(SegmentRecord.Key record, long location) {
         String id = record.persistenceId();
         long number = record.sequenceNumber();
         var binlog = binlogs.computeIfAbsent(id, unused -> new Binlog());
         switch (record.kind()) {
-            case EVENT -> {
-                var page = binlog.pages.computeIfAbsent(number / PAGE_EVENTS, unused -> new long[PAGE_EVENTS]);
-                int at = (int) (number % PAGE_EVENTS);
-                page[at] = replace(page[at], location);
-                binlog.highest = Math.max(binlog.highest, number);
-            }
+            case EVENT -> throw new IllegalArgumentException("event " + number + " of " + id + " belongs in a run");
             case SNAPSHOT -> {
                 var old = binlog.snapshots.put(number, new Snapshot(number, record.writtenAtMillis(), location));
                 replace(old == null ? 0 : old.location(), location);
             }
             case DELETE_EVENTS -> {
-                deleteEvents(binlog, number);
+                removeEvents(id, binlog, 0, number + 1);
                 binlog.deletion = replace(binlog.deletion, location);
                 binlog.deletedTo = number;
                 binlog.highest = Math.max(binlog.highest, number);
@@ -78,88 +222,139 @@ final class SegmentIndex {
                     binlogs.remove(id);
                 }
             }
-            case DROP -> forEachLocation(binlogs.remove(id), onDead);
+            case DROP -> {
+                removeEvents(id, binlog, 0, Long.MAX_VALUE);
+                binlogs.remove(id).otherLocations().forEach(old -> replace(old, 0));
+            }
         }
     }
 
     private long replace(long old, long location) {
         if (old != 0) {
-            onDead.accept(old);
+            liveBytes.add(Location.slot(old), -Location.length(old));
         }
         if (location != 0) {
-            onLive.accept(location);
+            liveBytes.add(Location.slot(location), Location.length(location));
         }
         return location;
     }
 
-    private void deleteEvents(Binlog binlog, long to) {
-        binlog.pages.headMap(to / PAGE_EVENTS, true).forEach((number, page) -> {
-            for (int at = 0; at < PAGE_EVENTS && number * PAGE_EVENTS + at <= to; at++) {
-                page[at] = replace(page[at], 0);
-            }
-        });
-        binlog.pages.headMap((to + 1) / PAGE_EVENTS).clear();
+    /** Removes the events from {@code from} up to, but not including, {@code end}. Returns their position in the runs. */
+    private int removeEvents(String id, Binlog binlog, long from, long end) {
+        var runs = binlog.runs;
+        int at = binlog.runFrom(from);
+        if (at < runs.size() && runs.get(at).first < from) {
+            var rest = runs.get(at);
+            var before = new Run(rest.slot, rest.first, (int) (from - rest.first), rest.position, rest.locations);
+            before.bytes = rest.removeFirst(before.count);
+            insert(id, binlog, at++, before);
+        }
+        int emptied = 0;
+        for (int i = at; i < runs.size() && runs.get(i).first < end; i++) {
+            var run = runs.get(i);
+            liveBytes.add(run.slot, -run.removeFirst((int) Math.min(run.count, end - run.first)));
+            emptied += run.count == 0 ? 1 : 0;
+        }
+        if (emptied > 0) {
+            runs.subList(at, at + emptied).clear();
+            runCount -= emptied;
+        }
+        return at;
     }
 
-    private static void forEachLocation(Binlog binlog, LongConsumer action) {
-        for (long[] page : binlog.pages.values()) {
-            for (long location : page) {
-                if (location != 0) {
-                    action.accept(location);
-                }
-            }
-        }
-        binlog.snapshots.values().forEach(snapshot -> action.accept(snapshot.location()));
-        if (binlog.deletion != 0) {
-            action.accept(binlog.deletion);
+    private void insert(String id, Binlog binlog, int at, Run run) {
+        binlog.runs.add(at, run);
+        runCount++;
+        if (run.locations != null) {
+            unfiled(run.slot).runs().add(new OwnedRun(id, run));
         }
     }
 
-    /** The live records of a segment, in ascending order. Only for the thread that changes the index. */
-    long[] liveIn(int slot) {
-        var found = LongStream.builder();
-        // This visits the whole index, so it must not hold the lock that readers need.
-        for (var binlog : binlogs.values()) {
-            forEachLocation(binlog, location -> {
-                if (Location.slot(location) == slot) {
-                    found.add(location);
-                }
-            });
-        }
-        return found.build().sorted().toArray();
+    // ---- index files; only for the thread that changes the index -------------------------------------------------------
+
+    private Unfiled unfiled(int slot) {
+        return unfiled.computeIfAbsent(slot, unused -> new Unfiled(new ArrayList<>(), new ArrayList<>()));
     }
+
+    /** What to write to the index file of a segment that has none. */
+    Contents contentsOf(int slot) {
+        var runs = unfiled(slot)
+                .liveRuns()
+                .map(owned -> new EventRun(owned.persistenceId(), owned.run().first, owned.run().count, owned.run().bytes));
+        return new Contents(unfiled(slot).records(), runs.toList());
+    }
+
+    /** The locations of the events of {@link #contentsOf}. */
+    long[] locationsOf(int slot) {
+        return unfiled(slot)
+                .liveRuns()
+                .map(OwnedRun::run)
+                .flatMapToLong(run -> Arrays.stream(run.locations, run.position, run.position + run.count))
+                .toArray();
+    }
+
+    /** Frees the heap for a segment that was deleted, or whose index file was written since the last change. */
+    synchronized void release(int slot) {
+        int position = 0;
+        for (var owned : unfiled(slot).liveRuns().toList()) {
+            owned.run().locations = null;
+            owned.run().position = position;
+            position += owned.run().count;
+        }
+        unfiled.remove(slot);
+    }
+
+    /** The live events of a segment. This visits the whole index, so it must not hold the lock that readers need. */
+    List<Slice> eventsIn(int slot) {
+        return binlogs.values().stream()
+                .flatMap(binlog -> binlog.runs.stream())
+                .filter(run -> run.slot == slot)
+                .map(run -> run.slice(0, run.count))
+                .toList();
+    }
+
+    /** The locations of a segment's other live records. */
+    LongStream othersIn(int slot) {
+        return binlogs.values().stream()
+                .flatMapToLong(Binlog::otherLocations)
+                .filter(location -> Location.slot(location) == slot);
+    }
+
+    // ---- lookups ------------------------------------------------------------------------------------------------
 
     /** Whether the record at this location is neither deleted nor replaced. */
     synchronized boolean isLive(SegmentRecord.Key record, long location) {
         var binlog = of(record.persistenceId());
         long number = record.sequenceNumber();
-        var page = binlog.pages.get(number / PAGE_EVENTS);
-        var snapshot = binlog.snapshots.get(number);
-        return binlog.deletion == location
-                || page != null && page[(int) (number % PAGE_EVENTS)] == location
-                || snapshot != null && snapshot.location() == location;
+        if (record.kind() != SegmentRecord.Kind.EVENT) {
+            return binlog.otherLocations().anyMatch(live -> live == location);
+        }
+        return events(record.persistenceId(), number, number, 0)
+                .filter(event -> event.slot() == Location.slot(location))
+                .filter(event -> event.locations() == null || event.locations()[0] == location)
+                .isPresent();
     }
 
     /**
-     * The locations of the events in an inclusive range of sequence numbers, up to {@code maxBytes} but at least one.
+     * The first events in an inclusive range of sequence numbers that are in one run: about {@code bytes} of them, but at
+     * least one. Empty if the range has no events.
      */
-    synchronized long[] events(String persistenceId, long from, long to, long maxBytes) {
-        var found = LongStream.builder();
-        long bytes = 0;
-        for (var page : of(persistenceId).pages.tailMap(from / PAGE_EVENTS).entrySet()) {
-            long first = page.getKey() * PAGE_EVENTS;
-            for (int at = (int) Math.max(0, from - first); at < PAGE_EVENTS; at++) {
-                long location = page.getValue()[at];
-                if (first + at > to || bytes > 0 && bytes + Location.length(location) > maxBytes) {
-                    return found.build().toArray();
-                }
-                if (location != 0) {
-                    found.add(location);
-                    bytes += Location.length(location);
-                }
-            }
+    synchronized Optional<Slice> events(String persistenceId, long from, long to, long bytes) {
+        var binlog = of(persistenceId);
+        int at = binlog.runFrom(from);
+        if (at == binlog.runs.size() || Math.max(from, binlog.runs.get(at).first) > to) {
+            return Optional.empty();
         }
-        return found.build().toArray();
+        var run = binlog.runs.get(at);
+        long first = Math.max(from, run.first);
+        long fitting = Math.min(MAX_SLICE_EVENTS, 1 + Math.max(0, bytes) / (run.bytes / run.count));
+        long events = Math.min(fitting, Math.min(to, run.end() - 1) - first + 1);
+        return Optional.of(run.slice((int) (first - run.first), (int) events));
+    }
+
+    /** The approximate heap that the runs take, in bytes. */
+    synchronized long heapBytes() {
+        return (long) runCount * RUN_HEAP_BYTES;
     }
 
     /** The snapshots that match, the newest first. */

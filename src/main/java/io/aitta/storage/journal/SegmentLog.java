@@ -4,6 +4,8 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import com.google.common.io.Closer;
+import com.google.common.util.concurrent.Uninterruptibles;
+import io.aitta.common.HeapShare;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.DurableFile;
 import io.aitta.storage.rocksdb.CorruptDataException;
@@ -13,20 +15,29 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Supplier;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.regex.Pattern;
+import java.util.stream.LongStream;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * An append-only log in numbered {@link Segment} files, which all binlogs of a node share, as in TiKV's raft-engine.
- * Opening reads all files, checks every checksum and builds the {@link SegmentIndex}.
+ * Opening builds the {@link SegmentIndex}. It scans the newest segments and checks their checksums. Of each older segment it
+ * reads only the summary in its {@link SegmentIndexFile}, so corruption there is found when the record is read.
  *
  * <ul>
  *   <li>The index has only durable records, so no reader sees data that a crash could lose.
@@ -53,6 +64,21 @@ final class SegmentLog implements BinlogReader {
     /** Records at most this far apart are read with one system call. */
     private static final int MAX_GAP_BYTES = 8 << 10;
 
+    /** The newest segments get no index file: nearly all reads are of them, and they have what a restart replays. */
+    private static final int RECENT_SEGMENTS = 4;
+
+    /** Opening reads this many index files at a time, because a cloud volume needs a millisecond for each read. */
+    private static final int PARALLEL_INDEX_READS = 32;
+
+    /**
+     * The most heap for the index. It grows with the segments times the binlogs that each has events of: 100 GB that 200
+     * replicas have written evenly take 60 MB.
+     */
+    private static final long MAX_INDEX_BYTES = HeapShare.heapBytes() / 32;
+
+    private static final Logger LOG = LoggerFactory.getLogger(SegmentLog.class);
+    private static final String SEGMENT_SUFFIX = ".log";
+    private static final String INDEX_SUFFIX = ".index";
     private static final int MAX_READ_BYTES = 1 << 20;
     private static final int MAX_KEPT_BUFFER_BYTES = 8 << 20;
 
@@ -60,15 +86,14 @@ final class SegmentLog implements BinlogReader {
     private final Path directory;
     private final int segmentBytes;
     private final Map<Integer, Segment> bySlot = new ConcurrentHashMap<>();
-    private final SegmentIndex index =
-            new SegmentIndex(live -> count(live, Location.length(live)), dead -> count(dead, -Location.length(dead)));
+    private final SegmentIndex index = new SegmentIndex(this::count);
 
     private FileChannel manifest;
     private Segment oldest;
     private Segment active;
     private ByteBuffer keptBuffer = ByteBuffer.allocateDirect(0);
     private long bytes;
-    private long liveBytes;
+    private volatile long liveBytes;
     private long syncNanos;
     /** True while a durable frame is only partly indexed. The log must be reopened to recover from that. */
     private boolean isIndexBehind;
@@ -98,7 +123,7 @@ final class SegmentLog implements BinlogReader {
         return new SegmentLog(disk, journalDirectory, segmentBytes).recover(true);
     }
 
-    /** Opens a log without writing to it. Any corrupt record that is not garbage is an error. */
+    /** Opens a log without writing to it, and scans all segments. Any corrupt record that is not garbage is an error. */
     static SegmentLog openReadOnly(Path journalDirectory) {
         return new SegmentLog(Segment.Disk.REAL, journalDirectory, 0).recover(false);
     }
@@ -123,6 +148,7 @@ final class SegmentLog implements BinlogReader {
                 if (!replacements.isEmpty()) {
                     append(replacements);
                 }
+                writeIndexFiles();
             }
             corrupt.requireGarbage(index);
             return this;
@@ -159,26 +185,84 @@ final class SegmentLog implements BinlogReader {
         if (hasFramesAfter(expected.last())) {
             throw new CorruptDataException("it has newer segments than " + MANIFEST + " names");
         }
-        int largest = 0;
+        var corrupt = new CorruptRecords();
+        var content = ByteBuffer.allocate(0);
+        var summaries = Map.<Long, SegmentIndexFile.Summary>of();
         for (long number = expected.first(); number <= expected.last(); number++) {
-            active = Segment.open(disk, pathOf(number), number, isWritable && number == expected.last());
-            bySlot.put(slotOf(number), active);
-            largest = Math.max(largest, active.fileBytes());
+            if ((number - expected.first()) % PARALLEL_INDEX_READS == 0) {
+                summaries = readSummaries(number, Math.min(number + PARALLEL_INDEX_READS, expected.last()));
+            }
+            boolean isLast = number == expected.last();
+            boolean isIndexed = add(number, summaries.get(number), isWritable && isLast);
+            if (content.capacity() < active.fileBytes() && !(isIndexed && isWritable)) {
+                content = ByteBuffer.allocate(active.fileBytes());
+            }
+            if (!isIndexed) {
+                active.scan(isLast ? expected.durableLength() : sealedLength(number), content, index::apply, corrupt);
+                // At once, because the locations of all events might not fit into the heap.
+                if (isWritable && corrupt.isEmpty() && number <= expected.last() - RECENT_SEGMENTS) {
+                    writeIndexFile(active);
+                }
+            } else if (!isWritable) {
+                verify(number, content, corrupt);
+            }
+            bytes += active.length();
         }
         oldest = segment(expected.first());
-        var content = ByteBuffer.allocate(largest);
-        var corrupt = new CorruptRecords();
-        for (long number = expected.first(); number <= expected.last(); number++) {
-            int durableLength =
-                    number == expected.last() ? expected.durableLength() : segment(number + 1).previousLength;
-            segment(number).scan(durableLength, content, index::apply, corrupt);
-            bytes += segment(number).length();
-        }
         return corrupt;
     }
 
+    /**
+     * Makes the next segment on disk the active one.
+     *
+     * @param summary null if the segment has no valid index file
+     * @return whether the index has the segment's records now; otherwise the caller must scan the segment
+     */
+    private boolean add(long number, SegmentIndexFile.Summary summary, boolean isWritable) throws IOException {
+        var indexed = summary == null ? Optional.<Segment>empty() : Segment.of(disk, pathOf(number), number, summary);
+        active = indexed.isPresent() ? indexed.get() : Segment.open(disk, pathOf(number), number, isWritable);
+        bySlot.put(slotOf(number), active);
+        indexed.ifPresent(segment -> index.load(slotOf(number), summary.contents()));
+        return indexed.isPresent();
+    }
+
+    /** The summaries of the segments from {@code first} up to, but not including, {@code end} that have one. */
+    private Map<Long, SegmentIndexFile.Summary> readSummaries(long first, long end) {
+        var reads = new HashMap<Long, FutureTask<Optional<SegmentIndexFile.Summary>>>();
+        for (long number = first; number < end; number++) {
+            Path path = indexPathOf(number);
+            if (Files.exists(path)) {
+                reads.put(number, new FutureTask<>(() -> SegmentIndexFile.read(disk, path)));
+                new Thread(reads.get(number), "aitta-journal-opener").start();
+            }
+        }
+        var summaries = new HashMap<Long, SegmentIndexFile.Summary>();
+        reads.forEach((number, read) -> {
+            try {
+                Uninterruptibles.getUninterruptibly(read).ifPresent(summary -> summaries.put(number, summary));
+            } catch (ExecutionException e) {
+                LOG.warn("{} cannot be read, so its segment is scanned", indexPathOf(number), e.getCause());
+            }
+        });
+        return summaries;
+    }
+
+    /** The length of a segment before the last one, which the header of the next segment has. */
+    private int sealedLength(long number) throws IOException {
+        try (var next = Segment.open(disk, pathOf(number + 1), number + 1, false)) {
+            return next.previousLength;
+        }
+    }
+
+    /** Checks all checksums of a segment whose records are in the index already. */
+    private void verify(long number, ByteBuffer content, CorruptRecords corrupt) throws IOException {
+        try (var segment = Segment.open(disk, pathOf(number), number, false)) {
+            segment.scan(sealedLength(number), content, (key, location) -> {}, corrupt);
+        }
+    }
+
     private boolean hasFramesAfter(long segmentNumber) throws IOException {
-        for (long number : numbersOnDisk()) {
+        for (long number : numbersOnDisk(SEGMENT_SUFFIX)) {
             if (number > segmentNumber && Files.size(pathOf(number)) > Segment.HEADER_BYTES) {
                 return true;
             }
@@ -186,13 +270,14 @@ final class SegmentLog implements BinlogReader {
         return false;
     }
 
-    private List<Long> numbersOnDisk() throws IOException {
+    private List<Long> numbersOnDisk(String suffix) throws IOException {
         if (!Files.exists(directory)) {
             return List.of();
         }
         try (var files = Files.list(directory)) {
             return files.map(file -> file.getFileName().toString())
-                    .filter(name -> name.matches("[0-9a-f]{16}\\.log"))
+                    .filter(Pattern.compile("[0-9a-f]{16}" + Pattern.quote(suffix))
+                            .asMatchPredicate())
                     .map(name -> Long.parseLong(name.substring(0, 16), 16))
                     .toList();
         }
@@ -210,9 +295,14 @@ final class SegmentLog implements BinlogReader {
         active.truncate();
         active.sync();
         writeManifest(oldest, active);
-        for (long number : numbersOnDisk()) {
+        for (long number : numbersOnDisk(SEGMENT_SUFFIX)) {
             if (number < oldest.number || number > active.number) {
                 Files.delete(pathOf(number));
+            }
+        }
+        for (long number : numbersOnDisk(INDEX_SUFFIX)) {
+            if (number < oldest.number || number >= active.number) {
+                Files.delete(indexPathOf(number));
             }
         }
         // The cleaner does not run before the probe has succeeded, which may need this space.
@@ -290,6 +380,32 @@ final class SegmentLog implements BinlogReader {
         bySlot.put(slotOf(next.number), next);
         bytes += next.length();
         active = next;
+        writeIndexFiles();
+    }
+
+    /** Gives each segment but the newest ones an index file. */
+    private void writeIndexFiles() {
+        for (long number = oldest.number; number <= active.number - RECENT_SEGMENTS; number++) {
+            if (segment(number).indexFile() == null && !writeIndexFile(segment(number))) {
+                return;
+            }
+        }
+    }
+
+    /** @return false if that has failed. The locations then stay in the heap until the next attempt */
+    private boolean writeIndexFile(Segment segment) {
+        int slot = slotOf(segment.number);
+        Path path = indexPathOf(segment.number);
+        try {
+            segment.indexedBy(SegmentIndexFile.write(disk, path, segment, index.contentsOf(slot), index.locationsOf(slot)));
+        } catch (IOException e) {
+            LOG.warn("The index file {} cannot be written yet: {}", path, e.toString());
+        }
+        boolean isWritten = segment.indexFile() != null;
+        if (isWritten) {
+            index.release(slot);
+        }
+        return isWritten;
     }
 
     /** Whether the oldest segment has no live records, and will get none. */
@@ -303,7 +419,9 @@ final class SegmentLog implements BinlogReader {
         writeManifest(segment(dead.number + 1), active);
         oldest = segment(dead.number + 1);
         bytes -= dead.length();
+        index.release(slotOf(dead.number));
         bySlot.remove(slotOf(dead.number)).delete();
+        Files.deleteIfExists(indexPathOf(dead.number));
     }
 
     /** Records the length of the log, so that later corruption of its tail is detected. */
@@ -315,8 +433,8 @@ final class SegmentLog implements BinlogReader {
         new SegmentManifest(first.number, last.number, last.length()).write(manifest);
     }
 
-    private void count(long location, int change) {
-        bySlot.get(Location.slot(location)).liveBytes += change;
+    private void count(int slot, int change) {
+        bySlot.get(slot).liveBytes += change;
         liveBytes += change;
     }
 
@@ -337,6 +455,17 @@ final class SegmentLog implements BinlogReader {
         return liveBytes;
     }
 
+    /**
+     * The most live bytes that the log should have. It must not run out of slots even if half of it is garbage and its
+     * segments are half empty, and its index must fit into {@link #MAX_INDEX_BYTES}. May be called from any thread.
+     */
+    long maxLiveBytes() {
+        long bySlots = (long) Location.SLOTS * segmentBytes / 4;
+        double indexUse = (double) index.heapBytes() / MAX_INDEX_BYTES;
+        // A small index says nothing about how the index will grow.
+        return indexUse < 0.5 ? bySlots : Math.min(bySlots, (long) (liveBytes / indexUse));
+    }
+
     // ---- reading ------------------------------------------------------------------------------------------------
 
     SegmentIndex index() {
@@ -355,7 +484,47 @@ final class SegmentLog implements BinlogReader {
 
     @Override
     public List<EventRow> events(String persistenceId, long from, long to, long maxBytes) throws IOException {
-        return rows(() -> index.events(persistenceId, from, to, maxBytes));
+        var rows = new ArrayList<EventRow>();
+        long left = maxBytes;
+        for (long next = from; ; ) {
+            var slice = index.events(persistenceId, next, to, left).orElse(null);
+            // If the rows were purged during the read, those that follow would leave a gap.
+            if (slice == null || !rows.isEmpty() && (left <= 0 || next <= index.deletedTo(persistenceId))) {
+                return rows;
+            }
+            try {
+                long[] locations = locationsOf(slice.slot(), List.of(slice));
+                int fitting = 0;
+                long bytes = 0;
+                while (fitting < locations.length
+                        && (bytes + Location.length(locations[fitting]) <= left || rows.isEmpty() && fitting == 0)) {
+                    bytes += Location.length(locations[fitting++]);
+                }
+                rows.addAll(readEvents(persistenceId, slice, Arrays.copyOf(locations, fitting)));
+                left = fitting < locations.length ? 0 : left - bytes;
+                next = slice.first() + fitting;
+            } catch (ClosedChannelException | NoSuchFileException e) {
+                requireDeleted(slice.slot(), e);
+            }
+        }
+    }
+
+    private List<EventRow> readEvents(String persistenceId, SegmentIndex.Slice slice, long[] locations)
+            throws IOException {
+        var records = new ArrayList<SegmentRecord>(locations.length);
+        while (records.size() < locations.length) {
+            readSome(locations, records.size(), records);
+        }
+        for (int i = 0; i < records.size(); i++) {
+            var key = records.get(i).key();
+            if (key.sequenceNumber() != slice.first() + i
+                    || !key.persistenceId().equals(persistenceId)) {
+                var segment = existing(slice.slot());
+                throw scanAtNextStart(
+                        segment, new CorruptDataException(indexPathOf(segment.number) + " has a wrong location"));
+            }
+        }
+        return records.stream().map(SegmentRecord::row).toList();
     }
 
     @Override
@@ -364,44 +533,86 @@ final class SegmentLog implements BinlogReader {
     }
 
     Optional<EventRow> snapshot(String persistenceId, SnapshotSelectionCriteria criteria) throws IOException {
-        Supplier<long[]> newest = () -> index.snapshots(persistenceId, criteria).stream()
-                .limit(1)
-                .mapToLong(SegmentIndex.Snapshot::location)
-                .toArray();
-        return rows(newest).stream().findFirst();
+        while (true) {
+            var snapshots = index.snapshots(persistenceId, criteria);
+            if (snapshots.isEmpty()) {
+                return Optional.empty();
+            }
+            long location = snapshots.get(0).location();
+            try {
+                var records = new ArrayList<SegmentRecord>();
+                readSome(new long[] {location}, 0, records);
+                return Optional.of(records.get(0).row());
+            } catch (ClosedChannelException | NoSuchFileException e) {
+                requireDeleted(Location.slot(location), e);
+            }
+        }
     }
 
-    private List<EventRow> rows(Supplier<long[]> lookup) throws IOException {
-        while (true) {
-            long[] locations = lookup.get();
-            var records = new ArrayList<SegmentRecord>(locations.length);
-            try {
-                while (records.size() < locations.length) {
-                    readSome(locations, records.size(), records);
-                }
-                return records.stream().map(SegmentRecord::row).toList();
-            } catch (ClosedChannelException e) {
-                // If the segment was deleted since the lookup, the index now has the new locations of its records.
-                if (bySlot.containsKey(Location.slot(locations[records.size()]))) {
-                    throw e;
-                }
-            }
+    /** If a segment was deleted since a lookup, the index now has the new locations of its records, so the reader retries. */
+    private void requireDeleted(int slot, IOException failure) throws IOException {
+        if (bySlot.containsKey(slot)) {
+            throw failure;
+        }
+    }
+
+    /** The live records of a segment, in ascending order. Only for the thread that writes. */
+    long[] liveIn(Segment segment) throws IOException {
+        int slot = slotOf(segment.number);
+        return LongStream.concat(LongStream.of(locationsOf(slot, index.eventsIn(slot))), index.othersIn(slot))
+                .sorted()
+                .toArray();
+    }
+
+    /** @param slices of one segment, and from one lookup */
+    private long[] locationsOf(int slot, List<SegmentIndex.Slice> slices) throws IOException {
+        if (slices.isEmpty() || slices.get(0).locations() != null) {
+            return slices.stream()
+                    .flatMapToLong(slice -> LongStream.of(slice.locations()))
+                    .toArray();
+        }
+        var segment = existing(slot);
+        try {
+            return segment.indexFile().locations(segment, slices);
+        } catch (CorruptDataException e) {
+            throw scanAtNextStart(segment, e);
         }
     }
 
     /** Adds the record at {@code locations[from]} to a list, and those that follow it closely in the same file. */
     void readSome(long[] locations, int from, List<SegmentRecord> records) throws IOException {
-        var segment = bySlot.get(Location.slot(locations[from]));
-        if (segment == null) {
-            throw new ClosedChannelException();
-        }
+        var segment = existing(Location.slot(locations[from]));
         int to = from + 1;
         while (to < locations.length
                 && isCloseAfter(locations[to - 1], locations[to])
                 && Location.end(locations[to]) - Location.offset(locations[from]) <= MAX_READ_BYTES) {
             to++;
         }
-        segment.read(locations, from, to, records);
+        try {
+            segment.read(locations, from, to, records);
+        } catch (CorruptDataException e) {
+            throw scanAtNextStart(segment, e);
+        }
+    }
+
+    private Segment existing(int slot) throws ClosedChannelException {
+        var segment = bySlot.get(slot);
+        if (segment == null) {
+            throw new ClosedChannelException();
+        }
+        return segment;
+    }
+
+    /** Only a scan finds the {@link CorruptRecords} of a segment, and lets the log do without them. */
+    private static CorruptDataException scanAtNextStart(Segment segment, CorruptDataException evidence) {
+        try {
+            if (segment.indexFile() != null) {
+                segment.indexFile().invalidate();
+            }
+        } catch (IOException also) {
+            evidence.addSuppressed(also);
+        }
+        return evidence;
     }
 
     private static boolean isCloseAfter(long location, long next) {
@@ -420,7 +631,11 @@ final class SegmentLog implements BinlogReader {
     }
 
     private Path pathOf(long number) {
-        return directory.resolve(HexFormat.of().toHexDigits(number) + ".log");
+        return directory.resolve(HexFormat.of().toHexDigits(number) + SEGMENT_SUFFIX);
+    }
+
+    private Path indexPathOf(long number) {
+        return directory.resolve(HexFormat.of().toHexDigits(number) + INDEX_SUFFIX);
     }
 
     @Override

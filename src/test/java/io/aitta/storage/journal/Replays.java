@@ -1,6 +1,5 @@
 package io.aitta.storage.journal;
 
-import java.util.Arrays;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
 
 /** Tells tests of other packages what a restart would replay. */
@@ -12,7 +11,7 @@ public final class Replays {
         var index = journal.segments().reader().index();
         var checkpoints = index.snapshots(persistenceId, SnapshotSelectionCriteria.latest());
         long after = checkpoints.isEmpty() ? 0 : checkpoints.get(0).sequenceNumber();
-        long[] events = index.events(persistenceId, after + 1, Long.MAX_VALUE, Long.MAX_VALUE);
-        return Arrays.stream(events).mapToInt(Location::length).sum();
+        var rows = Rig.await(journal.binlogs().read(persistenceId, after + 1, Long.MAX_VALUE, Long.MAX_VALUE));
+        return rows.stream().mapToInt(row -> row.payload().length).sum();
     }
 }

@@ -89,7 +89,9 @@ class SegmentCleanerTest {
         write("idle", 100);
         churn(1_000, 200);
         assertThat(log.fileBytes()).isLessThan(220 * ROW_BYTES + 3 * SEGMENT_BYTES);
-        assertThat(directory.resolve("segments").toFile().list().length).isLessThan(18);
+        var segments = directory.resolve("segments").toFile();
+        assertThat(segments.list((parent, name) -> name.endsWith(".log"))).hasSizeLessThan(18);
+        assertThat(segments.list((parent, name) -> name.endsWith(".index"))).hasSizeLessThan(14);
         assertThat(writeAmplification()).isLessThan(1.2);
         close();
         open();

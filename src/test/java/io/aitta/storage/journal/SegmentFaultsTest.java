@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Compares segment files with a model, under random changes, failing writes and fsyncs, kills and power cuts
- * ({@link FaultyDisk}). Segments are tiny, so faults also hit rolling, cleaning, repair and recovery. What was
+ * ({@link FaultyDisk}). Segments are tiny, so faults also hit rolling, index files, cleaning, repair and recovery. What was
  * acknowledged or read must stay, a change that has failed is there completely or not at all, nothing deleted comes
  * back, and no crash is mistaken for corruption.
  */
@@ -73,8 +73,10 @@ class SegmentFaultsTest {
             this.seed = seed;
             random = new Random(seed);
             disk = new FaultyDisk(new Random(~seed));
+            // With the smaller segments, most of them have index files.
             settings = Rig.settings(
-                    directory.resolve("seed-" + seed), "segment-size = 16 KiB, compact-above = 1, reopen-delay = 1ms");
+                    directory.resolve("seed-" + seed),
+                    "segment-size = " + (seed % 2 == 0 ? 4 : 16) + " KiB, compact-above = 1, reopen-delay = 1ms");
             IDS.forEach(id -> model.put(id, Binlog.empty()));
         }
 

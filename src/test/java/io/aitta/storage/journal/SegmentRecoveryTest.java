@@ -44,7 +44,7 @@ class SegmentRecoveryTest {
                 append(log, row);
             }
             end = log.active().length();
-            recordBytes = Location.length(log.index().events("a", 1, 1, 1)[0]);
+            recordBytes = (int) (log.liveBytes() / ROWS);
             assertThat(log.active().number).isEqualTo(3);
         }
         manifest = directory.resolve("segments.manifest");

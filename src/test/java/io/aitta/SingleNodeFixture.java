@@ -26,6 +26,7 @@ public abstract class SingleNodeFixture {
             .set("aitta.meta.replicas", "1")
             .set("aitta.orchestrator.report-window", "1ms")
             .set("aitta.expiry.interval", "100ms")
+            .set("aitta.replication.retention-size", "32 MiB")
             .shared();
 
     @BeforeEach

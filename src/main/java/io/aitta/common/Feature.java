@@ -15,6 +15,8 @@ public enum Feature {
     STRICT_WATCH(2),
     /** The receiver of a snapshot has several requests in flight. */
     SNAPSHOT_WINDOW(2),
+    /** A node retains more than 256 MiB of binlog, and the chunks of a history grow with it. */
+    LONG_BINLOGS(2),
     /** Redis's TIME outside of scripts is an operation of a partition. */
     TIME_OF_PARTITION(2),
 

@@ -8,8 +8,8 @@ import com.typesafe.config.ConfigValueType;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import org.jline.utils.Levenshtein;
 import org.slf4j.LoggerFactory;
 
@@ -20,9 +20,15 @@ import org.slf4j.LoggerFactory;
 final class ConfigKeyValidator {
     private static final String ROOT = "aitta";
 
-    /** Settings of release 0.1.0 that the heap budget has replaced. Rejecting them would stop a rolling upgrade. */
-    private static final Set<String> RETIRED =
-            Set.of("aitta.replication.resident-bytes", "aitta.replication.queued-write-bytes");
+    private static final String BY_HEAP_BUDGET = "this memory is now a share of the heap";
+    private static final String BY_RETENTION = "aitta.replication.retention-size now limits the binlogs of the whole node";
+
+    /** Settings of release 0.1.0, and what has replaced them. Rejecting them would stop a rolling upgrade. */
+    private static final Map<String, String> RETIRED = Map.of(
+            "aitta.replication.resident-bytes", BY_HEAP_BUDGET,
+            "aitta.replication.queued-write-bytes", BY_HEAP_BUDGET,
+            "aitta.replication.keep-bytes", BY_RETENTION,
+            "aitta.replication.catch-up-bytes", BY_RETENTION);
 
     private final ConfigObject reference;
     private final List<String> paths = new ArrayList<>();
@@ -51,12 +57,13 @@ final class ConfigKeyValidator {
     }
 
     private void check(ConfigValue given, ConfigValue known, String path) {
-        if (RETIRED.contains(path)) {
+        if (RETIRED.containsKey(path)) {
             LoggerFactory.getLogger(ConfigKeyValidator.class)
                     .warn(
-                            "{} ({}) has no effect any more, because this memory is now a share of the heap. Remove it",
+                            "{} ({}) has no effect any more, because {}. Remove it",
                             path,
-                            ConfigSection.where(given.origin()));
+                            ConfigSection.where(given.origin()),
+                            RETIRED.get(path));
             return;
         }
         if (known == null) {

@@ -58,6 +58,7 @@ import io.aitta.orchestrator.RememberedAddresses;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgentClient;
+import io.aitta.partition.replica.BinlogRetention;
 import io.aitta.partition.replica.BulkReads;
 import io.aitta.partition.replica.Checkpointer;
 import io.aitta.partition.replica.ClientDelays;
@@ -72,6 +73,7 @@ import io.aitta.partition.replica.ReplicaEntities;
 import io.aitta.partition.replica.ReplicaHost;
 import io.aitta.partition.replica.ReplicaSettings;
 import io.aitta.partition.replica.RequestTransport;
+import io.aitta.partition.replica.RetentionSettings;
 import io.aitta.partition.replica.ScanSettings;
 import io.aitta.partition.replica.SnapshotLimits;
 import io.aitta.partition.replica.SnapshotServer;
@@ -274,8 +276,9 @@ final class Node implements AutoCloseable {
         var cluster = startCluster(sections.health(), security, storage);
         var routing = startRouting(cluster.peers(), cluster.addresses());
         var context = startTransport(sections, storage, cluster.peers(), routing);
-        var disk = monitorDisk(sections.health(), reserveBytes, storage, context);
-        var services = startReplicas(sections, storage, context, disk, routing, security);
+        var retentionBudget = new RetentionBudget(sections.replica().retention(), storage, reserveBytes);
+        var disk = monitorDisk(sections.health(), reserveBytes, storage, context, retentionBudget);
+        var services = startReplicas(sections, storage, context, disk, retentionBudget, routing, security);
         measureHeap(sections.replica(), storage, cluster.peers(), routing.pubSub(), services.admission());
         var servers = openPorts(security, routing, services);
         ports = new Ports(
@@ -411,11 +414,16 @@ final class Node implements AutoCloseable {
     }
 
     private DiskMonitor monitorDisk(
-            HealthSettings healthSettings, long reserveBytes, NodeStorage storage, ReplicaContext context) {
+            HealthSettings healthSettings,
+            long reserveBytes,
+            NodeStorage storage,
+            ReplicaContext context,
+            RetentionBudget retentionBudget) {
         var compactor = new LowSpaceCompactor(storage, reserveBytes);
         var disk = opened(new DiskMonitor(
                 storage.store(), storage.directories(), healthSettings.minFreeBytes(), reserveBytes, space -> {
                     context.transport().report(space);
+                    retentionBudget.measure();
                     compactor.onSpaceChecked(space);
                 }));
         context.snapshotLimits().limitBy(disk::hasSpaceForSnapshot);
@@ -428,6 +436,7 @@ final class Node implements AutoCloseable {
             NodeStorage storage,
             ReplicaContext context,
             DiskMonitor disk,
+            RetentionBudget retentionBudget,
             RoutingParts routing,
             Security security) {
         var store = storage.store();
@@ -445,7 +454,7 @@ final class Node implements AutoCloseable {
                         view::current,
                         snapshotLimits,
                         disk::disks,
-                        disk::bytesAboveReserve,
+                        () -> bytesForReplicas(disk, storage),
                         metrics,
                         gauges,
                         security::certificates,
@@ -454,13 +463,30 @@ final class Node implements AutoCloseable {
         agents = new NodeAgentClient(self, routing.calls());
         replicas.stalls().start(self, system, storage.journal()::busyNanos, StallDetector.LIMIT);
         Checkpointer.start(
-                system, store, replicas, sections.replica().checkpointInterval(), Checkpointer.MAX_REPLAY_BYTES);
+                system,
+                store,
+                replicas,
+                new BinlogRetention(
+                        replicas, retentionBudget, sections.replica().retention().keepAge()),
+                sections.replica().checkpointInterval(),
+                Checkpointer.MAX_REPLAY_BYTES);
+        opened(view.subscribe(
+                topology -> topology.lastBackup().ifPresent(backup -> replicas.setLastBackup(backup.getStartedMillis()))));
         replicas.pacer().start(system, store);
         opened(view.subscribe(topology -> replicas.setClusterVersion(topology.knownClusterVersion())));
         spawn(ExpirySweeper.create(replicas, routing.router(), sections.sweeper()), "expiry-sweeper");
         var host = spawn(ReplicaHost.create(context, routing.entities()), "replica-host");
         opened(view.subscribeOnDisk(topology -> host.tell(ReplicaHost.Review.INSTANCE)));
         return new ReplicaServices(host, admission, gauges);
+    }
+
+    /** The free space above the reserve, and the space that the binlogs would give up for more replicas. */
+    private long bytesForReplicas(DiskMonitor disk, NodeStorage storage) {
+        long free = disk.bytesAboveReserve();
+        boolean sharesDisk = storage.journal().binlogs().isOnLocalDisk()
+                && storage.journalDisk().equals(directory.path());
+        long yielding = Math.max(0, replicas.retention().getRetainedBytes() - RetentionSettings.MIN_BYTES);
+        return free >= 0 && sharesDisk ? free + yielding : free;
     }
 
     private MembershipReport membership() {
@@ -789,6 +815,7 @@ final class Node implements AutoCloseable {
         redis.ifPresent(meters::ofRedis);
         meters.ofCertificates(security::certificates);
         meters.ofReplicas(replicas);
+        meters.ofRetention(replicas);
         meters.ofHeap(replicas.heap());
         meters.ofTopology(view);
         opened(view.subscribe(meters::countEndedMoves));

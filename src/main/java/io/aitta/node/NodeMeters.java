@@ -185,6 +185,23 @@ final class NodeMeters {
                 work);
     }
 
+    /** The disk space for the binlogs of tables, as of the last checkpoint. */
+    void ofRetention(LocalReplicas replicas) {
+        gauge("aitta.binlog.budget.bytes", "Disk space that the binlogs may take", replicas, all -> all.retention()
+                .getBudgetBytes());
+        gauge("aitta.binlog.retained.bytes", "Size of the entries that the binlogs retain", replicas, all -> all.retention()
+                .getRetainedBytes());
+        gauge(
+                "aitta.binlog.needed.bytes",
+                "Retained entries that replicas which lag, or the next incremental backup, still need",
+                replicas,
+                all -> all.retention().getNeededBytes());
+        FunctionCounter.builder("aitta.binlog.readers.lost", replicas, all -> all.retention()
+                        .getLostReaders())
+                .description("Times that a replica or the next incremental backup has lost its place in a binlog")
+                .register(registry);
+    }
+
     private static Predicate<LocalReplica> is(Predicate<Status> wanted) {
         return replica -> replica.status().filter(wanted).isPresent();
     }

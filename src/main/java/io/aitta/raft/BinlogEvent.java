@@ -48,6 +48,6 @@ public sealed interface BinlogEvent {
      */
     record HistoryFetched(List<Entry> entries) implements WithEntries {}
 
-    /** The entries up to {@code to} are no longer retained for watches. The protocol ignores this event. */
+    /** The entries up to {@code to} are removed from the binlog. The protocol ignores this event. */
     record HistoryTrimmed(LogIndex to, long nowMillis) implements BinlogEvent {}
 }

@@ -94,11 +94,13 @@ public sealed interface Input {
      * The store is durable up to {@code index}.
      *
      * @param term the term of the entry at that index; it shows whether a snapshot has replaced the store since
-     * @param expiredTo entries up to this one need not stay in the log, even if {@link RaftConfig#keepBytes} allows it
+     * @param trimTo the entries up to this one are no longer retained
+     * @param snapshotTo a peer that lacks this entry gets a snapshot, because that is cheaper than the entries
      */
-    record StoreFlushed(LogIndex index, Term term, LogIndex expiredTo) implements Input {
+    record StoreFlushed(LogIndex index, Term term, LogIndex trimTo, LogIndex snapshotTo) implements Input {
+        /** All entries are retained, and are sent to the peers that lack them. */
         public StoreFlushed(LogIndex index, Term term) {
-            this(index, term, LogIndex.ZERO);
+            this(index, term, LogIndex.ZERO, LogIndex.ZERO);
         }
     }
 

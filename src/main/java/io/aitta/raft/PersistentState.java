@@ -76,6 +76,7 @@ public final class PersistentState {
         } else if (event instanceof BinlogEvent.CheckpointTaken taken) {
             checkpoint = LogIndex.max(checkpoint, taken.index());
             log.trimTo(taken.keepFrom().plus(-1));
+            log.mergeOldSpans();
         } else if (event instanceof BinlogEvent.SnapshotInstalled installed) {
             install(installed);
         }

@@ -18,13 +18,8 @@ final class PrimaryRole {
     static final long NO_ACK = Long.MIN_VALUE;
 
     private static final long NEVER = RaftNode.NEVER;
-    /** The maximum number of entries that are kept for a peer. */
-    private static final long MAX_HELD_ENTRIES = 5_000_000;
-    /**
-     * Entries are no longer retained for a peer that has been silent for this long. After a shorter outage, its
-     * snapshot is still usable.
-     */
-    private static final long MAX_SILENCE_NANOS = 30_000_000_000L;
+    /** A peer that is far behind has at most this many messages from the binlog in flight. */
+    private static final int CATCH_UP_MESSAGES = 4;
     /** A peer is nearly caught up if its missing entries fit in this many messages. */
     private static final long NEAR_MESSAGES = 4;
     /** After this many failed binlog reads for a peer, the entries are treated as lost. */
@@ -237,19 +232,26 @@ final class PrimaryRole {
                 && peer.largeBytes == 0
                 && !peer.next.isAfter(last)
                 && peer.inFlight < (peer.mode == Progress.Mode.PROBE ? 1 : config.maxInFlight())) {
-            if (peer.needsSnapshot || !peer.next.isAfter(log.base())) {
+            if (peer.needsSnapshot || !peer.next.isAfter(baseFor(peer))) {
                 offerSnapshot(peer, out, now);
             } else if (peer.next.isAfter(log.lastIndex())) {
                 send(peer, peer.next.plus(-1), fresh, out, now);
             } else if (log.isResident(peer.next)) {
                 var lacking = log.entries(peer.next, log.lastIndex(), config.maxAppendBytes());
                 send(peer, peer.next.plus(-1), lacking, out, now);
+            } else if (peer.inFlight >= CATCH_UP_MESSAGES && !isNear(peer)) {
+                return;
             } else {
                 peer.reading = true;
                 peer.retryAt = now + config.retransmitNanos() * 16;
                 ready.effects().add(new Effect.ReadLog(peer.node, peer.next, log.lastIndex(), config.maxAppendBytes()));
             }
         }
+    }
+
+    /** A peer that lacks this entry gets a snapshot, because the log no longer has the entry or a snapshot is cheaper. */
+    private LogIndex baseFor(Progress peer) {
+        return LogIndex.max(log.base(), peer.offer == null ? raft.snapshotTo() : peer.offer.skipsTo());
     }
 
     private void send(Progress peer, LogIndex previous, List<Entry> entries, List<Ready.Outgoing> out, long now) {
@@ -278,8 +280,8 @@ final class PrimaryRole {
 
     private void offerSnapshot(Progress peer, List<Ready.Outgoing> out, long now) {
         peer.mode = Progress.Mode.SNAPSHOT;
-        if (peer.holdFrom == null) {
-            peer.holdFrom = raft.commit().next();
+        if (peer.offer == null || log.base().isAfter(peer.offer.atLeast())) {
+            peer.offer = new Progress.Offer(raft.snapshotTo(), raft.commitToAnnounce());
         }
         peer.retryAt = now + config.retransmitNanos() * 4;
         // Until an entry of this term is committed, the known commit index may be too low.
@@ -288,27 +290,9 @@ final class PrimaryRole {
                 peer.node, new PeerMessage.SnapshotOffer(term, now, config.leaseNanos(), least, peer.snapshotRequest)));
     }
 
-    /**
-     * The first entry that must stay in the log for peers that receive a snapshot; empty if there is none. Without
-     * these entries, a snapshot would be outdated when it is complete. If they exceed {@link Progress#maxHeldBytes},
-     * none are kept for that peer.
-     */
-    Optional<LogIndex> heldFrom(long now) {
-        return peers.values().stream()
-                .filter(peer -> peer.holdFrom != null && peer.lastAckedSend > now - MAX_SILENCE_NANOS)
-                .filter(this::isWithinHeldLimits)
-                .map(this::firstHeld)
-                .min(LogIndex::compareTo);
-    }
-
-    private LogIndex firstHeld(Progress peer) {
-        return LogIndex.max(peer.holdFrom, log.base().next());
-    }
-
-    private boolean isWithinHeldLimits(Progress peer) {
-        var first = firstHeld(peer);
-        return log.lastIndex().value() - first.value() < MAX_HELD_ENTRIES
-                && log.bytesAfter(first.plus(-1)) <= peer.maxHeldBytes;
+    /** See {@link Progress#neededAfter}. */
+    Optional<LogIndex> neededAfter(NodeId node) {
+        return Optional.ofNullable(peers.get(node)).flatMap(Progress::neededAfter);
     }
 
     /** Sends a message without entries, to renew the lease, or to announce the commit index or this primary. */
@@ -339,10 +323,8 @@ final class PrimaryRole {
                 && read.entries().stream().allMatch(this::isInLog);
         if (fits) {
             send(peer, peer.next.plus(-1), List.copyOf(read.entries()), ready.early(), now);
-            if (log.isResident(peer.next)) {
-                // Otherwise these entries might be evicted too before the peer responds, and it would stay behind.
-                replicateTo(peer, List.of(), ready.early(), ready, now);
-            }
+            // Read the next entries while the peer writes these.
+            replicateTo(peer, List.of(), ready.early(), ready, now);
         }
     }
 
@@ -389,11 +371,10 @@ final class PrimaryRole {
                     from,
                     reply.index(),
                     log.lastIndex());
-            peer.accepted(reply.index(), reply.sentNanos(), log.base());
-            if (peer.hasOutdatedSnapshot(log.base())) {
-                peer.holdMore(log.keepFrom(raft.commit(), config.keepBytes()));
+            peer.accepted(reply.index(), reply.sentNanos(), baseFor(peer));
+            if (peer.mode != Progress.Mode.SNAPSHOT && !raft.state.checkpoint().isAfter(peer.match)) {
+                peer.offer = null;
             }
-            peer.releaseHeld(log.lastIndex(), config.maxUncommitted());
         } else if (wantsSnapshot(reply)) {
             boolean hasForgotten = reply.index().equals(LogIndex.ZERO) && peer.match.isAfter(LogIndex.ZERO);
             if (hasForgotten || reply.snapshotRequest() != peer.snapshotRequest) {

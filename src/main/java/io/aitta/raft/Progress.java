@@ -2,6 +2,7 @@ package io.aitta.raft;
 
 import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
+import java.util.Optional;
 
 /** A peer's replication progress, as its primary knows it. */
 final class Progress {
@@ -14,10 +15,13 @@ final class Progress {
         SNAPSHOT
     }
 
-    /** The initial and maximum values of {@link #maxHeldBytes}. */
-    private static final long FIRST_HELD_BYTES = 1L << 30;
-
-    private static final long MAX_HELD_BYTES = 16L << 30;
+    /**
+     * A snapshot that was offered to the peer.
+     *
+     * @param skipsTo the peer is sent no entries up to this one, even if the log has them
+     * @param atLeast the snapshot has at least the entries up to this one, so the peer will need the later ones
+     */
+    record Offer(LogIndex skipsTo, LogIndex atLeast) {}
 
     /** A large entry gets one more retransmission timeout for so many bytes. */
     private static final long BYTES_PER_TIMEOUT = 2 << 20;
@@ -48,14 +52,11 @@ final class Progress {
     long snapshotRequest;
     /** When the peer lost its data. Responses to earlier messages are ignored. */
     private long countsFrom = PrimaryRole.NO_ACK;
-    /** The first entry that is kept for this peer while it fetches a snapshot and catches up; null if none is. */
-    LogIndex holdFrom;
     /**
-     * The maximum bytes of entries that are kept for this peer. It doubles whenever a complete snapshot is outdated, so
-     * that a large and busy partition is transferred eventually. A peer that never completes a transfer cannot fill the
-     * disk.
+     * Null unless the peer fetches a snapshot or catches up after one. It is not offered another snapshot meanwhile just
+     * because that is cheaper, or a busy partition might never stop sending them.
      */
-    long maxHeldBytes = FIRST_HELD_BYTES;
+    Offer offer;
     /** The latest send timestamp that the peer has echoed in a response. */
     long lastAckedSend = PrimaryRole.NO_ACK;
 
@@ -106,6 +107,7 @@ final class Progress {
         return LogIndex.min(commit, match).isAfter(commitSent);
     }
 
+    /** @param base the peer is sent only the entries after this one */
     void accepted(LogIndex index, long sentNanos, LogIndex base) {
         needsSnapshot = false;
         mayHaveLostData = false;
@@ -118,40 +120,24 @@ final class Progress {
         if (mode != Mode.SNAPSHOT || reachesLog) {
             if (mode == Mode.SNAPSHOT) {
                 next = match.next();
+                resumeAt = next;
             }
             mode = Mode.REPLICATE;
             next = LogIndex.max(next, match.next());
-            resumeAt = match.next();
+            // The peer may have much more than it has confirmed: the first message without entries names the log's base.
+            resumeAt = LogIndex.max(resumeAt, match.next());
         }
         if (!next.isAfter(match.next())) {
             largeBytes = 0;
         }
     }
 
-    /**
-     * Whether the peer has installed a snapshot, but the log, which starts after {@code base}, no longer has the next
-     * entries.
-     */
-    boolean hasOutdatedSnapshot(LogIndex base) {
-        return mode == Mode.SNAPSHOT && holdFrom != null && base.isAfter(match) && !holdFrom.isAfter(match.next());
-    }
-
-    /**
-     * Doubles the retention limit and retains entries for the next snapshot, which the peer may already be fetching.
-     */
-    void holdMore(LogIndex from) {
-        holdFrom = from;
-        maxHeldBytes = Math.min(MAX_HELD_BYTES, 2 * maxHeldBytes);
-    }
-
-    /** Releases the retained entries that the peer now has, or all of them once it is within {@code slack} entries. */
-    void releaseHeld(LogIndex last, long slack) {
-        if (holdFrom != null && mode == Mode.REPLICATE) {
-            holdFrom = match.plus((int) Math.min(Integer.MAX_VALUE, slack)).compareTo(last) >= 0
-                    ? null
-                    : LogIndex.max(holdFrom, match.next());
-            maxHeldBytes = holdFrom == null ? FIRST_HELD_BYTES : maxHeldBytes;
+    /** The index after which the peer needs entries; empty if the peer has not told this primary yet. */
+    Optional<LogIndex> neededAfter() {
+        if (mode == Mode.SNAPSHOT) {
+            return Optional.of(offer.atLeast());
         }
+        return lastAckedSend == PrimaryRole.NO_ACK ? Optional.empty() : Optional.of(resumeAt.plus(-1));
     }
 
     /**
@@ -170,6 +156,7 @@ final class Progress {
 
     /** The peer has lost entries that it had acknowledged. */
     void forgot(long request, long nowNanos) {
+        resumeAt = LogIndex.ZERO.next();
         restart();
         match = LogIndex.ZERO;
         snapshotRequest = request;

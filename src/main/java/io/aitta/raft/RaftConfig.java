@@ -18,7 +18,6 @@ import io.aitta.common.SizeLimits;
  *     sent alone
  * @param maxInFlight maximum number of in-flight messages to a peer
  * @param maxUncommitted maximum number of uncommitted entries
- * @param keepBytes bytes of entries before a checkpoint that stay in the log, for peers that lag behind
  */
 public record RaftConfig(
         long leaseNanos,
@@ -30,8 +29,7 @@ public record RaftConfig(
         long transferNanos,
         int maxAppendBytes,
         int maxInFlight,
-        int maxUncommitted,
-        long keepBytes) {
+        int maxUncommitted) {
     public RaftConfig {
         if (leaseNanos <= 0 || driftNanos <= 0 || retransmitNanos <= 0 || maxInFlight < 1 || maxUncommitted < 1) {
             throw new IllegalArgumentException("lease, drift, retransmit and windows must be above 0");

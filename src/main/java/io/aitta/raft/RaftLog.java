@@ -7,22 +7,19 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A replica's log after its base. It knows the term and the approximate size of every entry, in memory that grows with
- * the bytes of the entries and not with their number. The commands of applied entries are removed from memory
+ * A replica's log after its base. It knows the term and the approximate size of every entry, in memory that grows only
+ * with the number of terms and with the bytes since the last checkpoint. The commands of applied entries are removed from memory
  * ({@link #evict}), and are then only in the binlog.
  */
 public final class RaftLog {
     /** A run of entries of one term. */
     public record Run(LogIndex first, LogIndex last, Term term, long bytes) {}
 
-    /**
-     * The maximum number of entries up to a checkpoint's index that stay in the log. The checkpoint lists their rows,
-     * and must fit one row of the binlog itself.
-     */
-    private static final int MAX_KEPT = 100_000;
-
-    /** The maximum size of a {@link Span} that is being extended, and so the maximum error of a size. */
+    /** The maximum size of a {@link Span} that is being extended, and so the maximum error of a recent size. */
     private static final int SPAN_BYTES = 256 << 10;
+
+    /** This many of the newest spans are never merged. Only the sizes of these entries decide anything. */
+    private static final int RECENT_SPANS = 32;
 
     /** {@link #commands} gives up its capacity when more than this many are evicted at once. */
     private static final int USUAL_COMMANDS = 256;
@@ -135,26 +132,6 @@ public final class RaftLog {
         return result;
     }
 
-    /**
-     * Returns the first entry to keep at a checkpoint at {@code index}. Counting back from {@code index}, at most
-     * {@code bytes} and {@link #MAX_KEPT} entries are kept. The result is above the base.
-     */
-    LogIndex keepFrom(LogIndex index, long bytes) {
-        long leastOffset = offsetOf(index) - bytes;
-        // Searches for the lowest index that may become the base.
-        long low = Math.max(base.value(), index.value() - MAX_KEPT);
-        long high = index.value();
-        while (low < high) {
-            long middle = (low + high) >>> 1;
-            if (offsetOf(new LogIndex(middle)) >= leastOffset) {
-                high = middle;
-            } else {
-                low = middle + 1;
-            }
-        }
-        return new LogIndex(low).next();
-    }
-
     /** The approximate bytes of the entries after {@code index}, which the log must {@link #covers cover}. */
     public long bytesAfter(LogIndex index) {
         return offsetOf(lastIndex()) - offsetOf(index);
@@ -239,6 +216,20 @@ public final class RaftLog {
         baseTerm = term;
         baseMembership = membership;
         baseOffset = offset;
+    }
+
+    /** Merges the spans of each term, except the newest ones. */
+    void mergeOldSpans() {
+        int old = spans.size() - RECENT_SPANS;
+        var kept = new ArrayList<Span>();
+        for (int i = 0; i < spans.size(); i++) {
+            if (i + 1 >= old || spans.get(i).term() != spans.get(i + 1).term()) {
+                kept.add(spans.get(i));
+            }
+        }
+        spans.clear();
+        spans.addAll(kept);
+        spans.trimToSize();
     }
 
     /** Removes all entries and sets a new base. */
@@ -331,6 +322,8 @@ public final class RaftLog {
         var span = spans.get(position);
         long before = position == 0 ? base.value() : spans.get(position - 1).last();
         long startOffset = endOffsetOf(position - 1);
-        return startOffset + (span.endOffset() - startOffset) * (index.value() - before) / (span.last() - before);
+        // In floating point, because the bytes of a merged span times its entries can exceed a long.
+        double scaled = (double) (span.endOffset() - startOffset) * (index.value() - before);
+        return startOffset + Math.round(scaled / (span.last() - before));
     }
 }

@@ -1,8 +1,10 @@
 package io.aitta.raft;
 
 import io.aitta.common.NodeId;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -56,17 +58,19 @@ public final class RaftNode {
     private PrimaryRole primary;
 
     private boolean persisting;
-    /**
-     * Whether the last checkpoint may have kept entries for a peer that got a snapshot. After a restart, this is not
-     * known.
-     */
-    private boolean mayHoldEntries = true;
+    /** See {@link Input.StoreFlushed#snapshotTo}. Never after the checkpoint. */
+    private LogIndex snapshotTo = LogIndex.ZERO;
+    /** The checkpoint before the last flush of the store. It is older than any failure that is detected now. */
+    private LogIndex earlierCheckpoint;
+    /** For each member that is unreachable, an estimate of the index after which it lacks entries. */
+    private final Map<NodeId, LogIndex> absentAfter = new HashMap<>();
 
     public RaftNode(RaftConfig config, NodeId self, PersistentState state, Jitter jitter, SafetyRules rules) {
         this.config = config;
         this.self = self;
         this.state = state;
         this.rules = rules;
+        this.earlierCheckpoint = state.checkpoint();
         this.snapshots = new SnapshotReceiver(state, jitter);
         this.entries = new EntryReceiver(this, snapshots);
         this.election = new Election(this, jitter);
@@ -158,7 +162,7 @@ public final class RaftNode {
         } else if (input instanceof Input.SnapshotReady snapshot) {
             snapshotReady(snapshot, ready, nowNanos);
         } else if (input instanceof Input.StoreFlushed flushed) {
-            storeFlushed(flushed, ready, nowNanos);
+            storeFlushed(flushed, ready);
         }
         persisting = !ready.events().isEmpty();
         return ready;
@@ -259,6 +263,22 @@ public final class RaftNode {
     /** The number of entries that a peer lacks; empty if this replica is not the primary, or does not know. */
     public OptionalLong lagOf(NodeId peer) {
         return primary == null ? OptionalLong.empty() : primary.lagOf(peer);
+    }
+
+    /**
+     * For other members, the index after which they need entries of this log. The primary knows that of each member that
+     * has responded to it. Any replica estimates it for the members that it cannot reach, because it may become primary
+     * before they return.
+     */
+    public Map<NodeId, LogIndex> neededAfter() {
+        var needed = new HashMap<NodeId, LogIndex>();
+        for (var member : state.membership().all()) {
+            Optional.ofNullable(primary)
+                    .flatMap(role -> role.neededAfter(member))
+                    .or(() -> Optional.ofNullable(absentAfter.get(member)))
+                    .ifPresent(index -> needed.put(member, index));
+        }
+        return needed;
     }
 
     // ---- messages from peers ------------------------------------------------------------------------------------
@@ -366,6 +386,10 @@ public final class RaftNode {
         return commit;
     }
 
+    LogIndex snapshotTo() {
+        return snapshotTo;
+    }
+
     // ---- roles --------------------------------------------------------------------------------------------------
 
     /** Advances to a newer term seen in a peer's response, without voting in it. */
@@ -471,6 +495,9 @@ public final class RaftNode {
             return;
         }
         election.onReachabilityChanged(peer);
+        if (state.membership().contains(peer)) {
+            absentAfter.put(peer, earlierCheckpoint);
+        }
         if (primary != null) {
             primary.peerLost(peer, now);
         } else if (isKnownPrimary(peer)) {
@@ -482,6 +509,7 @@ public final class RaftNode {
         if (unreachable.remove(peer)) {
             election.onReachabilityChanged(peer);
         }
+        absentAfter.remove(peer);
         if (primary != null) {
             primary.announceTo(peer, ready, now);
         } else if (!isPrimaryReachable() && election.dueAt() == NEVER) {
@@ -579,25 +607,21 @@ public final class RaftNode {
             election.schedule(now, membership);
         }
         ready.events().add(new BinlogEvent.SnapshotInstalled(index, term, membership));
+        snapshotTo = LogIndex.ZERO;
     }
 
     /** Takes a checkpoint if the store has advanced since the last one, or if more of the log can be trimmed. */
-    private void storeFlushed(Input.StoreFlushed flushed, Ready ready, long now) {
+    private void storeFlushed(Input.StoreFlushed flushed, Ready ready) {
         var log = state.log();
         var index = flushed.index();
-        boolean isNew = index.isAfter(state.checkpoint());
-        boolean isApplied =
-                !index.isAfter(commit) && log.covers(index) && log.termAt(index).equals(flushed.term());
-        var expiredTo = LogIndex.min(flushed.expiredTo(), index);
-        if (!isApplied || !isNew && !mayHoldEntries && !expiredTo.isAfter(log.base())) {
+        if (index.isAfter(commit) || !log.covers(index) || !log.termAt(index).equals(flushed.term())) {
             return;
         }
-        var held = primary == null ? Optional.<LogIndex>empty() : primary.heldFrom(now);
-        mayHoldEntries = held.isPresent();
-        var usual = LogIndex.max(log.keepFrom(index, config.keepBytes()), expiredTo.next());
-        var keepFrom = LogIndex.min(held.orElse(usual), usual);
-        if (isNew || keepFrom.isAfter(log.base().next())) {
-            ready.events().add(new BinlogEvent.CheckpointTaken(index, flushed.term(), keepFrom));
+        earlierCheckpoint = state.checkpoint();
+        snapshotTo = LogIndex.min(flushed.snapshotTo(), index);
+        var base = LogIndex.max(log.base(), LogIndex.min(flushed.trimTo(), index));
+        if (index.isAfter(state.checkpoint()) || base.isAfter(log.base())) {
+            ready.events().add(new BinlogEvent.CheckpointTaken(index, flushed.term(), base.next()));
         }
     }
 }

@@ -22,14 +22,15 @@
  *       detected if all replicas that remember are gone or restored too.
  *   <li><b>Forced recovery</b> after the loss of a majority starts a new recovery epoch of terms. Messages of earlier
  *       ones are ignored, so nodes that come back cannot undo it.
- *   <li><b>Catching up</b> uses the node's cache of entries, then the binlog, then a snapshot of the store
- *       ({@code SnapshotServer}).
+ *   <li><b>Catching up</b> uses the node's cache of entries, then the binlog. The log reaches back as far as the node
+ *       retains its binlog. A snapshot of the store ({@code SnapshotServer}) is sent if the entries are gone, or if it is cheaper.
  * </ul>
  *
  * <h2>Where things are decided</h2>
  *
  * <ul>
- *   <li>Whether a replica gets entries or a snapshot, and how fast: {@code PrimaryRole}, {@code SnapshotLimits}.
+ *   <li>Whether a replica gets entries or a snapshot, and how fast: {@code PrimaryRole.baseFor},
+ *       {@code BinlogRetention}, {@code SnapshotLimits}.
  * </ul>
  */
 package io.aitta.raft;

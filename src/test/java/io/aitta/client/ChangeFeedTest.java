@@ -170,8 +170,8 @@ class ChangeFeedTest extends SingleNodeFixture {
         try (var feed = watch(WatchTarget.table())) {
             token = feed.token();
         }
-        // More than aitta.replication.keep-bytes.
-        int writes = 40;
+        // More than aitta.replication.retention-size.
+        int writes = 80;
         for (int i = 0; i < writes; i++) {
             set("k" + i, "x".repeat(500_000));
         }

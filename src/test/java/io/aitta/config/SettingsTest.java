@@ -91,9 +91,9 @@ class SettingsTest {
     }
 
     @Test
-    void a_setting_that_the_heap_budget_has_replaced_does_not_stop_an_upgrade() {
-        Path file =
-                file("aitta.replication { resident-bytes = 1 MiB, queued-write-bytes = 8 MiB }\naitta.grpc.port = 7");
+    void a_setting_that_a_budget_of_the_node_has_replaced_does_not_stop_an_upgrade() {
+        Path file = file("aitta.replication { resident-bytes = 1 MiB, queued-write-bytes = 8 MiB, keep-bytes = 1 GiB,"
+                + " catch-up-bytes = 1 GiB }\naitta.grpc.port = 7");
         assertThat(Settings.load(with(file)).grpc().port()).isEqualTo(7);
     }
 

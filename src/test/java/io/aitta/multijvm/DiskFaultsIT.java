@@ -48,7 +48,7 @@ class DiskFaultsIT {
                     // The space of deleted data is reclaimed soon.
                     "aitta.store.write-buffer=8 MiB",
                     "aitta.store.checkpoint-interval=2 s",
-                    "aitta.replication.keep-bytes=1 MiB");
+                    "aitta.replication.retention-size=8 MiB");
 
     @RegisterExtension
     final Stage stage = new Stage();

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** A node is down while more and more data is written, with values of all sizes, and catches up while clients continue. */
 @Timeout(600)
 class LagIT {
-    /** More than a binlog keeps, in MB. For a longer test: {@code -Daitta.lag.megabytes=500}. */
-    private static final long TOO_MUCH = Long.getLong("aitta.lag.megabytes", 60);
+    /** More than a node retains, in MB. For a longer test: {@code -Daitta.lag.megabytes=500}. */
+    private static final long TOO_MUCH = Long.getLong("aitta.lag.megabytes", 100);
 
     private static final String ALL_EQUAL = " equal, 0 different, 0 not compared";
     private static final int LARGEST_VALUE = 512 << 10;
@@ -33,11 +33,10 @@ class LagIT {
                         .with(
                                 "aitta.table.default-partitions=4",
                                 "aitta.store.checkpoint-interval=2 s",
-                                "aitta.replication.keep-bytes=48 MiB",
-                                "aitta.replication.catch-up-bytes=48 MiB"))
+                                "aitta.replication.retention-size=64 MiB"))
                 .start();
         try (var load = Load.on(cluster, "default", stage.random())) {
-            assertThat(snapshotsAfterMissing(100, "all partitions", cluster, load))
+            assertThat(snapshotsAfterMissing(40, "all partitions", cluster, load))
                     .isZero();
             assertThat(snapshotsAfterMissing(TOO_MUCH, "{one partition}", cluster, load))
                     .isPositive();
@@ -53,6 +52,13 @@ class LagIT {
         cluster.kill(away);
         load.awaitProgress();
         write(cluster, keyPrefix, megabytes * 1_000_000);
+        Await.until(
+                "a checkpoint has retained the entries, or has removed those that were too many",
+                Duration.ofSeconds(60),
+                () -> cluster.allBut(away).stream()
+                        .anyMatch(node -> megabytes < TOO_MUCH
+                                ? metric(node, "aitta_binlog_retained_bytes") > megabytes * 1_000_000
+                                : metric(node, "aitta_binlog_readers_lost_total") > 0));
         long begin = System.nanoTime();
         cluster.restart(away);
         var healthy = shell(cluster).run("wait-healthy", "--timeout", "120s");
@@ -62,11 +68,15 @@ class LagIT {
                 .contains(ALL_EQUAL));
         stage.say("%s has caught up on %d MB after %.1f s", away, megabytes, (System.nanoTime() - begin) / 1e9);
         load.awaitProgress();
-        return away.get("/metrics")
+        return metric(away, "aitta_snapshots_installed_total");
+    }
+
+    private static long metric(NodeProcess node, String name) {
+        return node.get("/metrics")
                 .orElseThrow()
                 .body()
                 .lines()
-                .filter(line -> line.startsWith("aitta_snapshots_installed_total"))
+                .filter(line -> line.startsWith(name))
                 .mapToLong(line -> (long) Double.parseDouble(line.substring(line.lastIndexOf(' '))))
                 .findFirst()
                 .orElseThrow();

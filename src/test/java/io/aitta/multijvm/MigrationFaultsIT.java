@@ -70,7 +70,6 @@ class MigrationFaultsIT {
                                 "aitta.orchestrator.target-timeout=4s",
                                 // Slows the snapshot transfer down, so that a node can lose power during it.
                                 "aitta.replica.snapshot-bandwidth=1 MiB",
-                                "aitta.replication.catch-up-bytes=64 KiB",
                                 "aitta.store.checkpoint-interval=1 s"))
                 .start();
         cluster.client(DEADLINE)

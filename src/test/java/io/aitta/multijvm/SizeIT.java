@@ -67,8 +67,7 @@ class SizeIT {
                         // heap.
                         "aitta.store.checkpoint-interval=1 h",
                         "aitta.store.block-cache=16 MiB",
-                        "aitta.store.write-buffer=16 MiB",
-                        "aitta.replication.catch-up-bytes=1 MiB"));
+                        "aitta.store.write-buffer=16 MiB"));
         double firstSeconds = secondsToStart(cluster);
         var table = cluster.client(TIMEOUT).table("default");
         long seed = stage.random().nextLong();
@@ -98,7 +97,7 @@ class SizeIT {
                         .with(
                                 "aitta.store.checkpoint-interval=500 ms",
                                 "aitta.store.write-buffer=2 MiB",
-                                "aitta.replication.keep-bytes=64 KiB",
+                                "aitta.replication.retention-size=64 KiB",
                                 "aitta.journal.compact-above=4 MiB"))
                 .start();
         var table = cluster.client(TIMEOUT).table("default");

@@ -35,7 +35,7 @@ class StormIT {
                                 "aitta.limits.value-bytes=512 KiB",
                                 "aitta.limits.request-bytes=8 MiB",
                                 "aitta.store.checkpoint-interval=2 s",
-                                "aitta.replication.catch-up-bytes=2 MiB"))
+                                "aitta.replication.retention-size=8 MiB"))
                 .start();
         var heavy = new HeavyClient(cluster, new Random(stage.random().nextLong()));
         try (var servers = LossyServers.before(cluster, stage.random());

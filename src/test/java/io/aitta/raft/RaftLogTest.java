@@ -33,6 +33,7 @@ class RaftLogTest {
                 case 1 -> trimTo(any);
                 case 2, 3 -> evictTo(any);
                 case 4 -> restartAndFillAfter(any);
+                case 5 -> log.mergeOldSpans();
                 default -> append();
             }
             compare();
@@ -40,15 +41,15 @@ class RaftLogTest {
     }
 
     @Test
-    void aCheckpointKeepsTheEntriesThatFitIntoItsBytes() {
-        var command = new Command.Data(new byte[968]);
+    void mergedSpansKeepTheSizesOfTheNewestEntriesAndTheTotal() {
+        var large = new Command.Data(new byte[999_968]);
+        var small = new Command.Data(new byte[968]);
         for (int i = 1; i <= 10_000; i++) {
-            log.append(List.of(new Entry(index(i), term(1), command)));
+            log.append(List.of(new Entry(index(i), term(1), i <= 9_000 ? large : small)));
         }
-        assertThat(log.bytesAfter(index(1_234))).isEqualTo(8_766_000);
-        assertThat(log.keepFrom(index(9_000), 2_000_999)).isEqualTo(index(7_001));
-        assertThat(log.keepFrom(index(9_000), 0)).isEqualTo(index(9_001));
-        assertThat(log.keepFrom(index(9_000), 1 << 30)).isEqualTo(index(1));
+        log.mergeOldSpans();
+        assertThat(log.bytesAfter(index(9_234))).isEqualTo(766_000);
+        assertThat(log.bytesAfter(index(1_000))).isEqualTo(8_001_000_000L);
     }
 
     private void append() {

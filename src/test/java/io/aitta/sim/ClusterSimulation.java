@@ -63,6 +63,8 @@ final class ClusterSimulation {
     final RaftConfig config;
     final Reconciler.Settings settings;
     final long maxSnapshotNanos;
+    /** Whether a checkpoint removes all entries that no reachable peer needs. */
+    final boolean trimsLogs;
 
     /** Present if the cluster is measured. */
     final Optional<SimControlPlane> measured;
@@ -83,7 +85,7 @@ final class ClusterSimulation {
     private ClusterSimulation(
             SplittableRandom random,
             long maxSnapshotNanos,
-            long keepBytes,
+            boolean trimsLogs,
             ClusterBug bug,
             int partitions,
             Trace trace) {
@@ -91,6 +93,7 @@ final class ClusterSimulation {
         this.bug = bug;
         this.trace = trace;
         this.maxSnapshotNanos = maxSnapshotNanos;
+        this.trimsLogs = trimsLogs;
         this.config = new RaftConfig(
                 400 * Plan.MS,
                 40 * Plan.MS,
@@ -101,8 +104,7 @@ final class ClusterSimulation {
                 500 * Plan.MS,
                 1 << 16,
                 4,
-                64,
-                keepBytes);
+                64);
         this.settings = new Reconciler.Settings(
                 random.nextInt(2, 20) * (1 + partitions / 30),
                 random.nextInt(2, 8) * (1 + partitions / 30),
@@ -143,8 +145,8 @@ final class ClusterSimulation {
     static ClusterSimulation run(long seed, ClusterBug bug, int partitions, Trace trace) {
         var random = new SplittableRandom(seed);
         long maxSnapshotNanos = random.nextLong(1, 1500) * Plan.MS;
-        long keepBytes = random.nextBoolean() ? 0 : 1 << 20;
-        var world = new ClusterSimulation(random, maxSnapshotNanos, keepBytes, bug, partitions, trace);
+        boolean trimsLogs = random.nextBoolean();
+        var world = new ClusterSimulation(random, maxSnapshotNanos, trimsLogs, bug, partitions, trace);
         world.begin();
         world.trouble.begin();
         world.scheduler.runUntil(TROUBLE_NANOS);
@@ -158,7 +160,7 @@ final class ClusterSimulation {
      */
     static ClusterSimulation withoutCrashes(long seed, int partitions, Trace trace) {
         var world = new ClusterSimulation(
-                new SplittableRandom(seed), MAX_SNAPSHOT_NANOS, 0, ClusterBug.NONE, partitions, trace);
+                new SplittableRandom(seed), MAX_SNAPSHOT_NANOS, true, ClusterBug.NONE, partitions, trace);
         world.begin();
         return world;
     }
@@ -166,7 +168,7 @@ final class ClusterSimulation {
     /** Like {@link #run}, and nodes also lose their disks. Returns how often one has rejoined. */
     static int runWithLostDisks(long seed, int partitions) {
         var world =
-                new ClusterSimulation(new SplittableRandom(seed), 300 * Plan.MS, 0, ClusterBug.NONE, partitions, null);
+                new ClusterSimulation(new SplittableRandom(seed), 300 * Plan.MS, true, ClusterBug.NONE, partitions, null);
         world.begin();
         world.trouble.begin();
         world.every(1_000 * Plan.MS, () -> {

@@ -89,6 +89,9 @@ final class Plan {
     long electionRetryNanos;
     int maxAppendBytes;
 
+    /** The number of entries before a checkpoint that a binlog retains if no peer needs more. */
+    final int retainedEntries;
+
     private final RaftConfig config;
 
     Plan(SplittableRandom random) {
@@ -104,6 +107,7 @@ final class Plan {
             case OLD_DISKS -> oldDisks(random);
         }
         config = config(random);
+        retainedEntries = random.nextBoolean() ? random.nextInt(0, 1000) / 50 : 1 << 20;
     }
 
     RaftConfig config() {
@@ -125,8 +129,7 @@ final class Plan {
                         config.transferNanos(),
                         config.maxAppendBytes(),
                         config.maxInFlight(),
-                        config.maxUncommitted(),
-                        config.keepBytes());
+                        config.maxUncommitted());
     }
 
     private void ordinary(SplittableRandom random) {
@@ -257,8 +260,7 @@ final class Plan {
                 random.nextLong(50, 150) * MS,
                 maxAppendBytes,
                 random.nextInt(1, 6),
-                random.nextInt(1, 20),
-                random.nextBoolean() ? random.nextInt(0, 1000) : 1 << 20);
+                random.nextInt(1, 20));
     }
 
     @Override
@@ -267,6 +269,6 @@ final class Plan {
                 + duplicate
                 + ", lateness " + lateness + ", crash " + crash + ", churn " + churn + ", pause " + pause + ", split "
                 + split + ", coup " + coup + ", move " + move + ", transfer " + transfer + ", suspicion " + suspicion
-                + "; " + config;
+                + ", retained entries " + retainedEntries + "; " + config;
     }
 }

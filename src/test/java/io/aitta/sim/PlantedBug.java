@@ -105,6 +105,8 @@ enum PlantedBug {
     READ_BY_THE_TIME_OF_THE_LAST_INPUT,
     APPLY_BEFORE_COMMIT,
     APPLY_TWICE_AFTER_RESTART,
+    /** A read for a peer that lags behind the checkpoint skips the first entry after the checkpoint. */
+    GAP_AFTER_RETAINED_HISTORY,
     SNAPSHOT_WITHOUT_ITS_APPLY_STATE;
 
     /** Opens the constructor of {@link SafetyRules} to this package. */

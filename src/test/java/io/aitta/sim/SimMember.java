@@ -5,6 +5,7 @@ import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
+import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.PersistentState;
 import io.aitta.raft.RaftNode;
@@ -169,8 +170,7 @@ final class SimMember {
                 group.safety.applied(node.id, store);
                 world.committed(entry, durable.log().membershipAt(i));
                 if (i.value() % CHECKPOINT_EVERY == 0) {
-                    var flushed = new Input.StoreFlushed(i, entry.term());
-                    later(0, () -> tell(flushed));
+                    later(0, () -> run(() -> checkpoint(entry)));
                 }
             }
         } else if (effect instanceof Effect.FetchSnapshot fetch) {
@@ -180,6 +180,13 @@ final class SimMember {
         } else if (effect instanceof Effect.ReadLog read) {
             throw new IllegalStateException("nothing was let go, but " + read);
         }
+    }
+
+    private void checkpoint(Entry applied) {
+        var needed = core.neededAfter();
+        needed.keySet().removeAll(node.suspected());
+        var trimTo = needed.values().stream().reduce(world.trimsLogs ? applied.index() : LogIndex.ZERO, LogIndex::min);
+        decide(new Input.StoreFlushed(applied.index(), applied.term(), trimTo, LogIndex.ZERO));
     }
 
     private void fetch(NodeId from) {

@@ -494,7 +494,7 @@ final class SimReplica {
         later(world.random.nextLong(5 * Plan.MS), () -> {
             var entries = world.troubled() && world.random.nextInt(5) == 0
                     ? binlog.cutEntries(read.from(), read.to())
-                    : binlog.entries(read.from(), read.to());
+                    : retainedEntries(read);
             int count = 0;
             for (int bytes = 0; count < entries.size() && (count == 0 || bytes <= read.maxBytes()); count++) {
                 bytes += entries.get(count).command().size();
@@ -502,6 +502,16 @@ final class SimReplica {
             count = count > 0 && world.troubled() && world.random.nextInt(4) == 0 ? world.random.nextInt(count) : count;
             tell(new Input.LogRead(read.peer(), List.copyOf(entries.subList(0, count))));
         });
+    }
+
+    /** As from the real reader, the entries begin later if the first ones were removed during the read. */
+    private List<Entry> retainedEntries(Effect.ReadLog read) {
+        var entries = new ArrayList<>(
+                binlog.entries(LogIndex.max(read.from(), durable.log().base().next()), read.to()));
+        if (world.bug == PlantedBug.GAP_AFTER_RETAINED_HISTORY && !read.from().isAfter(durable.checkpoint())) {
+            entries.removeIf(entry -> entry.index().equals(durable.checkpoint().next()));
+        }
+        return entries;
     }
 
     private void fetch(NodeId from) {
@@ -561,11 +571,21 @@ final class SimReplica {
     void flush() {
         if (life == Life.RUNNING) {
             flushed = store.copy();
-            // Now and then, all entries have expired.
-            var expiredTo = flushed.applied().value() % 7 == 0 ? flushed.applied() : LogIndex.ZERO;
-            var done = new Input.StoreFlushed(flushed.applied(), flushed.term(), expiredTo);
+            long index = flushed.applied().value();
+            // Now and then all entries have expired, or a snapshot has become cheaper than all but the newest ones.
+            var trimTo = index % 7 == 0 ? flushed.applied() : retainedAfter(index);
+            var snapshotTo = new LogIndex(index % 5 == 0 ? Math.max(0, index - 3) : 0);
+            var done = new Input.StoreFlushed(flushed.applied(), flushed.term(), trimTo, snapshotTo);
             later(world.random.nextLong(3 * Plan.MS), () -> tell(done));
         }
+    }
+
+    /** The entries that a reachable peer needs are retained, as by a node whose disk has space for them. */
+    private LogIndex retainedAfter(long flushedIndex) {
+        var needed = core.neededAfter();
+        needed.keySet().removeAll(suspected);
+        return needed.values().stream()
+                .reduce(new LogIndex(Math.max(0, flushedIndex - world.plan.retainedEntries)), LogIndex::min);
     }
 
     // ---- strong reads -------------------------------------------------------------------------------------------

@@ -14,6 +14,7 @@ import static io.aitta.proto.v1.CheckKind.CHECK_KIND_NODE;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_ORCHESTRATOR;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_PARTITION;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_REPLICA;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_RETENTION;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_SPLIT;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_UPGRADE;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_CRITICAL;
@@ -85,6 +86,9 @@ final class CheckRules {
 
     /** More than all shares of the heap together. The alert in deploy/prometheus has the same limit. */
     private static final double FULL_HEAP = 0.9;
+
+    /** The share of a node's binlog retention that known readers may need. The alert in deploy/prometheus has the same limit. */
+    private static final double FULL_RETENTION = 0.8;
 
     /** How long a move may wait for a known reason, such as a node that restarts, before it counts as a problem. */
     private static final long MOVE_MAY_WAIT_MILLIS = 60_000;
@@ -174,6 +178,7 @@ final class CheckRules {
         cluster.topology().tables().forEach(this::splits);
         cluster.reports().nodes().forEach(this::expiry);
         cluster.reports().nodes().forEach(this::seeds);
+        cluster.reports().nodes().forEach(this::retention);
         cluster.topology().lastBackup().ifPresent(this::backup);
     }
 
@@ -583,6 +588,22 @@ final class CheckRules {
                         .setPartition(id.partition());
             }
         });
+    }
+
+    /** This leaves the verdict alone, because no data is at risk. */
+    private void retention(NodeId node, NodeReport report) {
+        var retention = report.getRetention();
+        if (retention.getNeededBytes() > FULL_RETENTION * retention.getBudgetBytes()) {
+            String message = String.format(
+                    Locale.ROOT,
+                    "may retain %,d MiB of binlog, and readers still need %,d MiB, most of all %s. A replica that loses its"
+                            + " place needs a snapshot, and a backup that does is a full one. Start absent nodes, back up"
+                            + " now, or raise aitta.replication.retention-size if the disk has space",
+                    retention.getBudgetBytes() / MIB,
+                    retention.getNeededBytes() / MIB,
+                    retention.getSlowestReader());
+            about(CHECK_VERDICT_HEALTHY, CHECK_KIND_RETENTION, node.value(), message);
+        }
     }
 
     /** This leaves the verdict alone, because the schedule is not known here. */

@@ -111,7 +111,7 @@ final class KeyspaceNotifications {
         abort(
                 table,
                 "this node has fallen so far behind that the binlog of " + partition
-                        + " no longer has the next events (aitta.replication.keep-bytes)");
+                        + " no longer has the next events (aitta.replication.retention-size)");
         refresh();
     }
 

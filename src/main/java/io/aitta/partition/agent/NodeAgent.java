@@ -112,7 +112,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      *
      * @param topology the newest topology that this node knows; never older than one returned before
      * @param disks {@link io.aitta.storage.rocksdb.DiskMonitor#disks}
-     * @param bytesAboveReserve {@link io.aitta.storage.rocksdb.DiskMonitor#bytesAboveReserve}
+     * @param bytesAboveReserve {@link io.aitta.storage.rocksdb.DiskMonitor#bytesAboveReserve}, plus the space that the binlogs
+     *     would give up
      * @param holdings supplies the part of the load that is read from the node's state; may block briefly on the disk
      * @param certificates {@link io.aitta.security.Security#certificates}
      */
@@ -260,6 +261,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         var report = NodeReport.newBuilder()
                 .setVitals(vitals())
                 .setMembership(node.membership().get())
+                .setRetention(replicas.retention())
                 .setCorrupt(replicas.corruption().isFound());
         putExpiryLags(report);
         putReplicas(report, query);

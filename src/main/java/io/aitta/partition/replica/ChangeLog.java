@@ -68,7 +68,7 @@ public final class ChangeLog {
         /** See {@link History#keptAfter}. */
         long keptAfter();
 
-        /** See {@link ChangeLog#entriesAfter}. */
+        /** See {@link ChangeLog#oldestAfter}. */
         CompletionStage<List<Entry>> entriesAfter(long after, ApplyStateRecord upTo);
     }
 
@@ -94,7 +94,7 @@ public final class ChangeLog {
         if (after >= upTo.getAppliedIndex()) {
             return Optional.of(new Changes(List.of(), after));
         }
-        var entries = await(entriesAfter(after, upTo));
+        var entries = await(oldestAfter(after, upTo));
         if (entries.isEmpty() || entries.get(0).index().value() != after + 1) {
             return Optional.empty();
         }
@@ -136,7 +136,7 @@ public final class ChangeLog {
      * The oldest retained entries after {@code after} and up to an apply state, about {@link History#CHUNK_BYTES} of
      * them. They are consecutive. Empty if there are none. Does not block.
      */
-    CompletionStage<List<Entry>> entriesAfter(long after, ApplyStateRecord upTo) {
+    CompletionStage<List<Entry>> oldestAfter(long after, ApplyStateRecord upTo) {
         var resident =
                 recent.readIfEndsWith(after + 1, upTo.getAppliedIndex(), upTo.getAppliedTerm(), History.CHUNK_BYTES);
         return resident.isEmpty()

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import com.google.common.collect.Maps;
 import io.aitta.common.HeapShare;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
@@ -15,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Flushes the store to disk, so that the replicas can truncate their binlogs. One flush serves all replicas of the
- * node. It happens periodically, and earlier if much was written.
+ * node. It happens periodically, and earlier if much was written or if the binlogs must give way to other data.
  */
 public final class Checkpointer {
     /**
@@ -29,6 +30,7 @@ public final class Checkpointer {
 
     private final Store store;
     private final LocalReplicas replicas;
+    private final BinlogRetention retention;
     private final Duration interval;
     private final long maxBytes;
     /** The last entry that each replica had applied when the last flush started. */
@@ -37,9 +39,11 @@ public final class Checkpointer {
     private long dueAtNanos;
     private long dueAtBytes;
 
-    private Checkpointer(Store store, LocalReplicas replicas, Duration interval, long maxBytes) {
+    private Checkpointer(
+            Store store, LocalReplicas replicas, BinlogRetention retention, Duration interval, long maxBytes) {
         this.store = store;
         this.replicas = replicas;
+        this.retention = retention;
         this.interval = interval;
         this.maxBytes = maxBytes;
         this.dueAtNanos = replicas.clock().nanos() + interval.toNanos();
@@ -53,25 +57,30 @@ public final class Checkpointer {
      * @param maxBytes the next flush starts earlier if entries of this size were applied since the last one started
      */
     public static void start(
-            ActorSystem<?> system, Store store, LocalReplicas replicas, Duration interval, long maxBytes) {
+            ActorSystem<?> system,
+            Store store,
+            LocalReplicas replicas,
+            BinlogRetention retention,
+            Duration interval,
+            long maxBytes) {
         system.scheduler()
                 .scheduleWithFixedDelay(
                         TICK,
                         TICK,
-                        new Checkpointer(store, replicas, interval, maxBytes)::flushIfDue,
+                        new Checkpointer(store, replicas, retention, interval, maxBytes)::flushIfDue,
                         system.dispatchers().lookup(DispatcherSelector.blocking()));
     }
 
     private void flushIfDue() {
         long bytes = replicas.bytesApplied.sum();
-        if (bytes < dueAtBytes && replicas.clock().nanos() - dueAtNanos < 0) {
+        if (bytes < dueAtBytes && replicas.clock().nanos() - dueAtNanos < 0 && !retention.mustShrink()) {
             return;
         }
         try {
             flush();
         } catch (RuntimeException | Error failure) {
             // The scheduler cancels a periodic task that throws.
-            LOG.error("Flushing the store failed; binlogs are kept until it succeeds", failure);
+            LOG.error("A checkpoint failed; the new entries of the binlogs are kept until one succeeds", failure);
         }
         dueAtBytes = bytes + maxBytes;
         dueAtNanos = replicas.clock().nanos() + interval.toNanos();
@@ -89,11 +98,14 @@ public final class Checkpointer {
                                 new LogIndex(applyState.getAppliedIndex()), new Term(applyState.getAppliedTerm())));
             }
         }
-        if (!applied.equals(flushed)) {
-            store.flush();
-            flushed = applied;
+        try {
+            if (!applied.equals(flushed)) {
+                store.flush();
+                flushed = applied;
+            }
+        } finally {
+            // Even if the flush has failed: it may need the space of old entries. Idle replicas have old entries too.
+            retention.plan(Maps.filterKeys(flushed, applied::containsKey)).forEach(LocalReplica::decide);
         }
-        // Idle replicas are notified again, because they may still have entries that they kept for a peer.
-        applied.forEach(LocalReplica::decide);
     }
 }

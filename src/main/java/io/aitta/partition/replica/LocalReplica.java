@@ -13,21 +13,26 @@ import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
+import io.aitta.raft.LogIndex;
 import io.aitta.raft.Status;
+import io.aitta.storage.journal.History;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.ReplicaCommand;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -87,6 +92,11 @@ public final class LocalReplica {
 
     /** Whether the binlog is being replayed for the first time. False once that has succeeded or failed. */
     private volatile boolean isStarting = true;
+
+    /** The index of the binlog. It is set before the first status is published. */
+    volatile History history = new History();
+    /** The members that are away or lag behind a checkpoint, and the index after which they need entries. */
+    volatile Map<NodeId, LogIndex> laggingPeers = Map.of();
 
     volatile ActorRef<ReplicaLog.Command> log;
     /** Null while the binlog is being replayed, or after it failed. */
@@ -174,6 +184,22 @@ public final class LocalReplica {
 
     public ChangeLog changes() {
         return changes;
+    }
+
+    /**
+     * The next entries that a snapshot brings, so that watches and incremental backups can continue on the new replica.
+     * Does not block.
+     *
+     * @param after the last entry that the receiver has got; 0 if it has got none
+     * @param snapshotBytes the approximate size of the snapshot's rows
+     * @return about {@link History#CHUNK_BYTES} of consecutive entries; empty if no more follow
+     */
+    CompletionStage<List<Entry>> historyOfSnapshot(long after, ApplyStateRecord snapshot, long snapshotBytes) {
+        long start = after > 0
+                ? after
+                : BinlogRetention.snapshotHistoryAfter(
+                        history, snapshot.getAppliedIndex(), snapshotBytes, node.lastBackupMillis);
+        return changes.oldestAfter(start, snapshot);
     }
 
     /** Sends an input to Raft. It is dropped if the binlog is not open. */

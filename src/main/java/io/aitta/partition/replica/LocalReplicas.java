@@ -11,6 +11,7 @@ import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.WorkMemory;
 import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.proto.record.v1.RetentionReport;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.Corruption;
 import java.util.Collection;
@@ -84,6 +85,14 @@ public final class LocalReplicas {
     /** 0 until the node has a topology. */
     volatile int clusterVersion;
 
+    /** When the last backup began, in Unix milliseconds; 0 if there was none. */
+    volatile long lastBackupMillis;
+
+    /** Set by {@link BinlogRetention}. */
+    volatile RetentionReport retention = RetentionReport.getDefaultInstance();
+
+    final CatchUpBudget catchUp = new CatchUpBudget();
+
     public LocalReplicas() {
         this(new NodeClock());
     }
@@ -139,6 +148,16 @@ public final class LocalReplicas {
 
     public NodeClock clock() {
         return clock;
+    }
+
+    /** @param startedMillis when the last backup began, in Unix milliseconds. The binlogs retain later entries longest */
+    public void setLastBackup(long startedMillis) {
+        lastBackupMillis = startedMillis;
+    }
+
+    /** The use of the disk space for binlogs at the last checkpoint; all zero before the first. */
+    public RetentionReport retention() {
+        return retention;
     }
 
     /** Where corrupt data of this node is reported. */

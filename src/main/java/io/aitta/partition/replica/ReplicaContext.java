@@ -57,16 +57,8 @@ public record ReplicaContext(
      * @param queuedReads reads waiting for the lease or a primary
      * @param batchOperations operations in one log entry
      * @param batchBytes bytes of operations in one log entry; a larger operation gets its own entry
-     * @param keepBytes bytes of entries that stay in the binlog at a checkpoint
-     * @param keepAge how long entries stay in the binlog
      * @param executionTime how long one command, transaction or script may run
      */
     public record ReplicaLimits(
-            int queuedWrites,
-            int queuedReads,
-            int batchOperations,
-            int batchBytes,
-            long keepBytes,
-            Duration keepAge,
-            Duration executionTime) {}
+            int queuedWrites, int queuedReads, int batchOperations, int batchBytes, Duration executionTime) {}
 }

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
@@ -17,16 +18,14 @@ import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.BinlogState;
-import io.aitta.storage.journal.EventRow;
 import io.aitta.storage.rocksdb.Corruption;
-import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.ReplicaCommand;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -91,15 +90,13 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     record Perform(ReplicaCommand adminCommand, CompletableFuture<Optional<Declined>> response) implements Command {}
 
     /** The entries that the store lacks were read from the journal, so the replica can start. */
-    private record Begin(List<EventRow> rows) implements Command {}
+    private record Begin(List<Entry> entries) implements Command {}
 
     /** @param input tells {@link RaftNode} whether to bootstrap or join its group */
     private record EnterGroup(Input input) implements Command {}
 
     /** @param peer the node for which the entries were read; this node if they were read at startup */
     private record ReadFailed(NodeId peer, LogIndex from, Throwable cause) implements Command {}
-
-    private record EntriesRead(ReadLog request, List<EventRow> rows) implements Command {}
 
     /** A fetch of a snapshot has finished. {@code snapshot} is empty if it failed. */
     record Fetched(ActorRef<SnapshotFetcher.Command> by, Optional<SnapshotFetcher.Snapshot> snapshot)
@@ -130,9 +127,6 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         INSTALLING
     }
 
-    /** The history that stays on a nearly full disk, so that watchers that keep up are not affected. */
-    private static final long MIN_KEEP_BYTES = 1 << 20;
-
     /** Pekko replays all rows since the last checkpoint without backpressure, and a history may exceed the heap. */
     private static final int FETCHED_ROWS_PER_CHECKPOINT = 16;
 
@@ -153,6 +147,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     // These are null while RECOVERING.
     private RaftNode raft;
     private StatusPublisher publisher;
+
+    /** Null until the binlog has been replayed. */
+    private BinlogHistory history;
 
     private long timerAt = Long.MAX_VALUE;
 
@@ -242,10 +239,6 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
     }
 
-    private List<Entry> entriesOf(BinlogState state, List<EventRow> rows, LogIndex from, LogIndex to) {
-        return BinlogAdapters.decoding(corruption, () -> state.entriesOf(rows, from, to));
-    }
-
     @Override
     public CommandHandler<Command, BinlogEvent, BinlogState> commandHandler() {
         return (state, command) -> switch (phase) {
@@ -281,11 +274,6 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         if (command instanceof SplitIfDue) {
             return splitIfDue(state);
         }
-        if (command instanceof EntriesRead read) {
-            var entries = entriesOf(
-                    state, read.rows(), read.request().from(), read.request().to());
-            return decide(new Input.LogRead(read.request().peer(), entries), state);
-        }
         if (command instanceof Fetched fetched) {
             return onFetched(fetched, state);
         }
@@ -304,6 +292,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
         if (command instanceof Perform perform) {
             return perform(perform, state);
+        }
+        if (command instanceof Reachability) {
+            var ready = raft.decide(inputOf(command), local.nowNanos());
+            return handleReady(ready, state, false, () -> publishLaggingPeers(state));
         }
         return decide(inputOf(command), state);
     }
@@ -341,6 +333,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     /** Reads entries that the store has not applied. Those before the last checkpoint are not in memory yet. */
     private void onRecovered(BinlogState state) {
+        history = BinlogHistory.of(
+                state.history(), replicaContext.binlogs(), persistenceId().id(), corruption);
+        local.history = state.history();
+        allowLargeChunksIfEnabled(state);
         if (local.appliedIndex() == 0) {
             var placements = replicaContext.placements();
             local.store().bootstrap(placements.initialSlotsOf(id), placements.hasOrderedIndex(id));
@@ -358,26 +354,27 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         } else if (log.isResident(first) || first.isAfter(log.lastIndex())) {
             context.getSelf().tell(new Begin(List.of()));
         } else {
-            readLog(replicaContext.self(), first, Long.MAX_VALUE, state, Begin::new);
+            context.pipeToSelf(
+                    history.readAll(log, first),
+                    (entries, failure) -> failure == null
+                            ? new Begin(entries)
+                            : new ReadFailed(replicaContext.self(), first, failure));
         }
     }
 
     private void readForPeer(ReadLog read, BinlogState state) {
         var cached = local.cachedEntries.read(read.from().value(), read.to().value(), read.maxBytes());
-        if (cached.isEmpty()) {
-            readLog(read.peer(), read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
-        } else {
+        if (!cached.isEmpty()) {
             context.getSelf().tell(new Decide(new Input.LogRead(read.peer(), cached)));
+            return;
         }
-    }
-
-    private void readLog(
-            NodeId peer, LogIndex from, long maxBytes, BinlogState state, Function<List<EventRow>, Command> then) {
-        // Later rows hold no entries of the log, but may hold the history of aborted snapshot transfers.
-        long lastRow = state.rowOf(state.durable().log().lastIndex());
+        int maxBytes =
+                Math.min(read.maxBytes(), replicaContext.replicas().catchUp.bytesOfRead(id, local.nowNanos()));
         context.pipeToSelf(
-                replicaContext.binlogs().read(persistenceId().id(), state.rowOf(from), lastRow, maxBytes),
-                (rows, failure) -> failure == null ? then.apply(rows) : new ReadFailed(peer, from, failure));
+                history.read(state.durable().log(), read.from(), read.to(), maxBytes),
+                (entries, failure) -> failure == null
+                        ? new Decide(new Input.LogRead(read.peer(), entries))
+                        : new ReadFailed(read.peer(), read.from(), failure));
     }
 
     private Effect<BinlogEvent, BinlogState> beforeStart(BinlogState state, Command command) {
@@ -397,14 +394,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             corruption.report("the replica of " + id, evidence);
             throw new IllegalStateException("the replica of " + id + " cannot start: " + evidence);
         }
-        if (!begin.rows().isEmpty()) {
-            durable.log()
-                    .fill(entriesOf(
-                            state,
-                            begin.rows(),
-                            LogIndex.max(applied, durable.log().base()).next(),
-                            durable.log().lastIndex()));
-        }
+        durable.log().fill(begin.entries());
         raft = new RaftNode(
                 replicaContext.replication(),
                 replicaContext.self(),
@@ -441,7 +431,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                         durable.log().lastIndex(),
                         applied);
         local.changes().suspend();
-        return handleReady(ready, state, false, () -> openChanges(state));
+        return handleReady(ready, state, false, this::openChanges);
     }
 
     private Effect<BinlogEvent, BinlogState> enterGroup(Input input, BinlogState state) {
@@ -461,12 +451,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     /** Lets watchers read the binlog, which must agree with the store. */
-    private void openChanges(BinlogState state) {
-        var binlogs = replicaContext.binlogs();
-        String binlog = persistenceId().id();
-        local.changes()
-                .open(new BinlogHistory(
-                        state.history(), (from, to) -> binlogs.read(binlog, from, to, Long.MAX_VALUE), corruption));
+    private void openChanges() {
+        local.changes().open(history);
     }
 
     // ---- steps --------------------------------------------------------------------------------------------------
@@ -565,7 +551,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             throw new IllegalStateException("the snapshot of " + id + " cannot be made durable", flushed.failure());
         }
         phase = Phase.RUNNING;
-        return handleReady(flushed.step(), state, true, () -> openChanges(state));
+        return handleReady(flushed.step(), state, true, this::openChanges);
     }
 
     /** @param after runs when the events are durable and all effects are done */
@@ -692,35 +678,37 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     // ---- checkpoints --------------------------------------------------------------------------------------------
 
-    /** Applies the retention by size and by age, to the history and to the Raft log. */
+    /** Takes a checkpoint, and trims the Raft log and the history as {@link BinlogRetention} has planned. */
     private Effect<BinlogEvent, BinlogState> checkpoint(Input.StoreFlushed flushed, BinlogState state) {
-        var trimmed = state.history()
-                .trim(
-                        LogIndex.min(flushed.index(), new LogIndex(local.appliedIndex())),
-                        keepBytes(state),
-                        replicaContext.limits().keepAge(),
-                        local.nowMillis());
-        if (trimmed.isEmpty()) {
-            return decide(flushed, state);
-        }
-        var input = new Input.StoreFlushed(
-                flushed.index(), flushed.term(), trimmed.get().to());
-        var ready = raft.decide(input, local.nowNanos());
-        if (ready.events().isEmpty()) {
+        var durable = state.durable();
+        allowLargeChunksIfEnabled(state);
+        publishLaggingPeers(state);
+        var ready = raft.decide(flushed, local.nowNanos());
+        // The history must keep all entries of the log, and Raft ignores a flush from before a snapshot.
+        var limit = ready.events().isEmpty()
+                ? LogIndex.min(flushed.trimTo(), durable.log().base())
+                : LogIndex.min(flushed.trimTo(), flushed.index());
+        var trimmed = state.history().trim(limit, local.nowMillis());
+        if (trimmed.isPresent() && ready.events().isEmpty()) {
             return Effect().persist(trimmed.get());
         }
-        ready.events().add(trimmed.get());
+        trimmed.ifPresent(ready.events()::add);
         return handleReady(ready, state, false, () -> {});
     }
 
-    /** While the disk is nearly full, each checkpoint halves a table's history: deleting keys would not shorten it. */
-    private long keepBytes(BinlogState state) {
-        long configured = replicaContext.limits().keepBytes();
-        boolean mustShrink = replicaContext.replicas().disks().of(replicaContext.self()) != DiskSpace.ENOUGH
-                && replicaContext.binlogs().isOnLocalDisk()
-                && !id.equals(PartitionId.META);
-        long half = state.history().bytes() / 2;
-        return mustShrink ? Math.min(configured, Math.max(MIN_KEEP_BYTES, half)) : configured;
+    private void publishLaggingPeers(BinlogState state) {
+        var checkpoint = state.durable().checkpoint();
+        var needed = raft.neededAfter();
+        needed.entrySet()
+                .removeIf(peer -> !checkpoint.isAfter(peer.getValue())
+                        && replicaContext.health().isConnected(peer.getKey()));
+        local.laggingPeers = Map.copyOf(needed);
+    }
+
+    private void allowLargeChunksIfEnabled(BinlogState state) {
+        if (Feature.LONG_BINLOGS.isEnabledAt(local.clusterVersion())) {
+            state.history().allowLargeChunks();
+        }
     }
 
     @Override

@@ -12,6 +12,7 @@ import java.time.Duration;
 public record ReplicaSettings(
         RaftConfig replication,
         ReplicaLimits limits,
+        RetentionSettings retention,
         long blockCacheBytes,
         long writeBufferBytes,
         long rowCacheBytes,
@@ -39,16 +40,14 @@ public record ReplicaSettings(
                         nanos(replication, "transfer-limit"),
                         SizeLimits.APPEND,
                         16,
-                        replication.integer("uncommitted-batches", 1, 10_000),
-                        replication.bytes("catch-up-bytes", 0, Integer.MAX_VALUE)),
+                        replication.integer("uncommitted-batches", 1, 10_000)),
                 new ReplicaLimits(
                         replication.integer("queued-writes", 1, 1_000_000),
                         replication.integer("queued-reads", 1, 1_000_000),
                         replication.integer("batch-operations", 1, 100_000),
                         replication.bytes("batch-bytes", 1, SizeLimits.BATCH),
-                        replication.bytes("keep-bytes", 0, Integer.MAX_VALUE),
-                        replication.duration("keep-age", Duration.ofSeconds(1), Duration.ofDays(36_500)),
                         settings.executionTime()),
+                RetentionSettings.read(replication),
                 memory(store, "block-cache", machine.blockCacheBytes()),
                 memory(store, "write-buffer", machine.writeBufferBytes()),
                 store.string("row-cache").equals("auto")

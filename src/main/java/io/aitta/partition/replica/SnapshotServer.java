@@ -264,7 +264,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         transfer.reading = pull;
         getContext()
                 .pipeToSelf(
-                        transfer.replica.changes().entriesAfter(after, transfer.snapshot.applyState()),
+                        transfer.replica.historyOfSnapshot(after, transfer.snapshot.applyState(), transfer.totalBytes),
                         (entries, failure) -> new HistoryRead(pull, entries, failure));
     }
 

@@ -10,8 +10,11 @@ import io.aitta.proto.record.v1.Effects;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
 import io.aitta.raft.LogIndex;
+import io.aitta.raft.RaftLog;
 import io.aitta.storage.journal.BinlogState;
 import io.aitta.storage.journal.Binlogs;
+import io.aitta.storage.journal.History;
+import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
 import java.util.List;
@@ -76,8 +79,9 @@ public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
         var index = new LogIndex(applied.getAppliedIndex());
         // Otherwise the store has a snapshot that replaces the log.
         boolean continuesStore = log.covers(index) && log.termAt(index).value() == applied.getAppliedTerm();
+        var history = BinlogHistory.of(state.history(), binlogs, ReplicaLog.persistenceId(self, id), new Corruption());
         while (continuesStore && end.lastIndex() < log.lastIndex().value()) {
-            for (Entry entry : entriesFrom(new LogIndex(end.lastIndex() + 1), id, state)) {
+            for (Entry entry : entriesFrom(new LogIndex(end.lastIndex() + 1), id, log, history)) {
                 end = after(entry, id, end, ends);
             }
         }
@@ -86,13 +90,11 @@ public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
         }
     }
 
-    private List<Entry> entriesFrom(LogIndex first, PartitionId id, BinlogState state) {
-        long row = state.rowOf(first);
-        var rows = binlogs.read(ReplicaLog.persistenceId(self, id), row, row, Long.MAX_VALUE)
+    private static List<Entry> entriesFrom(LogIndex first, PartitionId id, RaftLog log, BinlogHistory history) {
+        var entries = history.read(log, first, log.lastIndex(), History.CHUNK_BYTES)
                 .toCompletableFuture()
                 .join();
-        var entries = state.entriesOf(rows, first, state.durable().log().lastIndex());
-        if (entries.isEmpty()) {
+        if (entries.isEmpty() || !entries.get(0).index().equals(first)) {
             throw new IllegalStateException("the binlog of " + id + " lacks entry " + first);
         }
         return entries;

@@ -64,6 +64,7 @@
  * <ul>
  *   <li>When a primary splits, and when the child starts: {@code LocalSplits}.
  *   <li>How many elections and replays a node runs at a time: {@code ElectionQueue}, {@code ReplicaHost}.
+ *   <li>Which entries the binlogs retain, and when a snapshot is cheaper: {@code BinlogRetention}, {@code RetentionPlan}.
  *   <li>Whether a watch can be resumed: {@code ChangeLog}, {@code WatchStage}.
  *   <li>Whether a replica may serve a read: {@code LocalReplica}, {@code StalenessTracker}.
  *   <li>How long a scan keeps its snapshot: {@code OpenScans}.

@@ -15,7 +15,6 @@ import io.aitta.proto.record.v1.HistoryTrimmed;
 import io.aitta.proto.record.v1.LogEntry;
 import io.aitta.proto.record.v1.Membership;
 import io.aitta.proto.record.v1.MembershipAt;
-import io.aitta.proto.record.v1.RowAt;
 import io.aitta.proto.record.v1.SnapshotInstalled;
 import io.aitta.proto.record.v1.TermRun;
 import io.aitta.proto.record.v1.VoteLost;
@@ -178,12 +177,6 @@ public final class BinlogCodec {
         log.memberships()
                 .forEach((index, membership) -> record.addMemberships(
                         MembershipAt.newBuilder().setIndex(index.value()).setMembership(encode(membership))));
-        state.rows()
-                .runs()
-                .forEach((first, run) -> record.addRows(RowAt.newBuilder()
-                        .setFirstIndex(first.value())
-                        .setSequenceNumber(run.row())
-                        .setMoreRows(run.rows() - 1)));
         state.history().save(record);
         return record.build().toByteArray();
     }
@@ -205,12 +198,6 @@ public final class BinlogCodec {
             for (var change : record.getMembershipsList()) {
                 memberships.put(new LogIndex(change.getIndex()), decode(change.getMembership()));
             }
-            var rows = new RowIndex();
-            for (var row : record.getRowsList()) {
-                rows.add(
-                        new LogIndex(row.getFirstIndex()),
-                        new RowIndex.Run(row.getSequenceNumber(), 1 + row.getMoreRows()));
-            }
             var durable = PersistentState.restored(
                     new BinlogEvent.BallotCast(
                             new Term(record.getTerm()), node(record.getVotedFor()), record.getLeaseNanos()),
@@ -221,7 +208,7 @@ public final class BinlogCodec {
                     decode(record.getBaseMembership()),
                     runs,
                     memberships);
-            return new BinlogState(durable, rows, History.restored(record), record.getSequenceNumber());
+            return new BinlogState(durable, History.restored(record), record.getSequenceNumber());
         } catch (InvalidProtocolBufferException e) {
             throw JournalFormatException.corrupt(
                     "checkpointed state of " + bytes.length + " bytes does not decode: " + e.getMessage());

@@ -1,5 +1,6 @@
 package io.aitta.storage.journal;
 
+import io.aitta.proto.record.v1.HistoryChunk;
 import io.aitta.storage.journal.SegmentRecord.Kind;
 import io.aitta.storage.rocksdb.CorruptDataException;
 import java.io.IOException;
@@ -28,6 +29,10 @@ final class CorruptRecords {
 
     void add(Found record) {
         found.add(record);
+    }
+
+    boolean isEmpty() {
+        return found.isEmpty();
     }
 
     /** @throws CorruptDataException unless all are garbage */
@@ -84,9 +89,11 @@ final class CorruptRecords {
         long row = corrupt.key().sequenceNumber();
         var checkpoint = log.newestSnapshot(id).orElseThrow(corrupt::evidence);
         var state = BinlogCodec.decodeState(checkpoint.payload());
-        if (!state.discardRowsTo(row)) {
+        var unflushed = state.oldestUnflushed();
+        if (row >= state.sequenceNumber() || unflushed.isPresent() && !beginsAfter(row, unflushed.get(), id, log)) {
             throw corrupt.evidence();
         }
+        state.discardRowsTo(row);
         var shortened = new EventRow(
                 checkpoint.sequenceNumber(),
                 checkpoint.writer(),
@@ -97,5 +104,22 @@ final class CorruptRecords {
                 BinlogCodec.encode(state));
         return List.of(
                 new SegmentRecord(Kind.SNAPSHOT, id, shortened), SegmentRecord.deletion(Kind.DELETE_EVENTS, id, row));
+    }
+
+    /** Whether the first entry of a chunk is in a row after the corrupt one. */
+    private static boolean beginsAfter(long corruptRow, HistoryChunk chunk, String id, SegmentLog log)
+            throws IOException {
+        if (chunk.getFirstRow() > corruptRow) {
+            return true;
+        }
+        for (long row = corruptRow + 1; row <= chunk.getLastRow(); row++) {
+            for (var found : log.events(id, row, row, 0)) {
+                var entries = History.entriesIn(found);
+                if (!entries.isEmpty()) {
+                    return entries.get(0).index().value() <= chunk.getFirstIndex();
+                }
+            }
+        }
+        return false;
     }
 }

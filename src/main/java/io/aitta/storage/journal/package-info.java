@@ -2,7 +2,8 @@
  * The binlogs of a node's replicas, in Pekko Persistence. Start with {@link io.aitta.storage.journal.Journal}. It has
  * two engines: {@code SegmentJournal} is behind our own plugins, and {@code SqlJournal} behind Pekko Persistence JDBC.
  *
- * <p>The binlogs of tables share one log of append-only segment files ({@code SegmentLog}), with an index in memory.
+ * <p>The binlogs of tables share one log of append-only segment files ({@code SegmentLog}), with an index of
+ * runs in memory, and an index file for each old segment, so that neither the heap nor a restart grows with the events.
  * Recovery removes a last commit that a crash has torn, and treats any other invalid data as corruption
  * ({@code Segment}). It discards corrupt rows that a checkpoint and the store have made expendable
  * ({@code CorruptRecords}). After a failed fsync the commit is removed, and never synced again. The oldest segment is
@@ -14,7 +15,7 @@
  *
  * <ul>
  *   <li>Whether a binlog's end is torn or corrupt; when its space is freed: {@code Segment}; {@code SegmentCleaner}.
- *   <li>Which entries a binlog keeps: {@code History.trim}; for replicas that lag, {@code RaftLog.keepFrom}.
+ *   <li>In which rows an entry is: {@code History}. Which entries are kept: {@code BinlogRetention}, in {@code partition.replica}.
  * </ul>
  */
 package io.aitta.storage.journal;

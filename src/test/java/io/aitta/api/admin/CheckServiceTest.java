@@ -454,6 +454,22 @@ class CheckServiceTest {
         assertThat(beforeRestart()).isEmpty();
     }
 
+    @Test
+    void aReaderThatIsAboutToLoseItsPlaceInTheBinlogIsAdvice() {
+        nodes.report(new NodeId("n002"), report -> report.getRetentionBuilder()
+                .setBudgetBytes(10 * GIB)
+                .setNeededBytes(7 * GIB)
+                .setSlowestReader("the next incremental backup (partition users/0)"));
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList()).isEmpty();
+
+        nodes.report(new NodeId("n002"), report -> report.getRetentionBuilder().setNeededBytes(9 * GIB));
+        assertThat(onlyFinding().getKind()).isEqualTo(CheckKind.CHECK_KIND_RETENTION);
+        assertThat(onlyFinding().getMessage())
+                .startsWith("node n002 may retain 10,240 MiB of binlog, and readers still need 9,216 MiB, most of all the"
+                        + " next incremental backup (partition users/0).");
+        assertThat(beforeRestart()).isEmpty();
+    }
+
     private void certificates(String notAfter, boolean isDue, String... uses) {
         nodes.report(new NodeId("n002"), report -> {
             var vitals = report.getVitalsBuilder().clearCertificates();

@@ -19,6 +19,7 @@ import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.BinlogState;
 import io.aitta.storage.journal.EventRow;
+import io.aitta.storage.journal.History;
 import io.aitta.storage.journal.JournalException;
 import io.aitta.storage.rocksdb.Corruption;
 import java.time.Duration;
@@ -30,7 +31,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-/** Changes are read from the binlog, which retains them by size and by age, also through snapshot transfers. */
+/** Changes are read from the binlog, wherever they are in its history, also after snapshot transfers. */
 class ChangeLogTest {
     private static final int PLENTY = 1 << 30;
     private static final Duration DAY = Duration.ofDays(1);
@@ -44,6 +45,7 @@ class ChangeLogTest {
         ChangeLog log;
         ApplyStateRecord applied = ApplyStateRecord.getDefaultInstance();
         Runnable beforeNextRead = () -> {};
+        int reads;
 
         Binlog() {
             restart();
@@ -56,12 +58,21 @@ class ChangeLogTest {
             log.open(new BinlogHistory(state.history(), this::read, corruption));
         }
 
-        CompletableFuture<List<EventRow>> read(long from, long to) {
+        CompletableFuture<List<EventRow>> read(long from, long to, long maxBytes) {
             var hook = beforeNextRead;
             beforeNextRead = () -> {};
             hook.run();
-            return CompletableFuture.completedFuture(
-                    List.copyOf(rows.subMap(from, true, to, true).values()));
+            reads++;
+            var found = new ArrayList<EventRow>();
+            long bytes = 0;
+            for (var row : rows.subMap(from, true, to, true).values()) {
+                bytes += row.payload().length;
+                if (bytes > maxBytes && !found.isEmpty()) {
+                    break;
+                }
+                found.add(row);
+            }
+            return CompletableFuture.completedFuture(found);
         }
 
         void persist(BinlogEvent event) {
@@ -95,10 +106,12 @@ class ChangeLogTest {
             }
         }
 
-        void checkpoint(long keepBytes, long nowMillis) {
+        void checkpoint(long budgetBytes, long nowMillis) {
             var index = new LogIndex(applied.getAppliedIndex());
             persist(new BinlogEvent.CheckpointTaken(index, new Term(applied.getAppliedTerm()), index.next()));
-            state.history().trim(index, keepBytes, DAY, nowMillis).ifPresent(this::persist);
+            var plan = new RetentionPlan.Log(state.history().chunks(), index.value(), Long.MAX_VALUE);
+            RetentionPlan.trim(List.of(plan), budgetBytes, DAY, nowMillis);
+            state.history().trim(new LogIndex(plan.keptAfter()), nowMillis).ifPresent(this::persist);
             rows.headMap(state.purgeableTo(), true).clear();
         }
 
@@ -106,7 +119,7 @@ class ChangeLogTest {
             long after = 0;
             for (int i = 0; i < maxChunks; i++) {
                 var entries = source.log
-                        .entriesAfter(after, source.applied)
+                        .oldestAfter(after, source.applied)
                         .toCompletableFuture()
                         .join();
                 if (entries.isEmpty()) {
@@ -247,6 +260,54 @@ class ChangeLogTest {
                 .hasMessageContaining("missing");
     }
 
+    /** Rows have one to three entries, and some have none. A reader may begin anywhere, and continues without a search. */
+    @Test
+    void anyEntryOfALargeChunkIsFoundWithAFewReads() {
+        var random = new Random(1);
+        binlog.state.history().allowLargeChunks();
+        long last = 0;
+        while (last < 12_000) {
+            var row = new Entry[1 + random.nextInt(3)];
+            for (int i = 0; i < row.length; i++) {
+                row[i] = entry(++last, 1, set("k", random.nextInt(200) == 0 ? 300_000 : 1_000));
+            }
+            binlog.append(row);
+            binlog.apply(last, 1);
+            for (int others = random.nextInt(100) == 0 ? 1_000 : 0; others > 0; others--) {
+                binlog.persist(new BinlogEvent.BallotCast(new Term(1), Optional.empty(), 0));
+            }
+        }
+        assertThat(binlog.state.history().chunks()).anyMatch(chunk -> chunk.getBytes() > 5 * History.CHUNK_BYTES);
+        for (int i = 0; i < 200; i++) {
+            long after = random.nextLong(last - 1_000);
+            binlog.reads = 0;
+            var page = binlog.page(after).orElseThrow();
+            assertThat(page.entries().get(0).index()).isEqualTo(after + 1);
+            assertThat(binlog.reads).isLessThan(25);
+            binlog.reads = 0;
+            assertThat(binlog.page(page.lookedAtTo())).isPresent();
+            assertThat(binlog.reads).as("the next entry may follow rows without entries").isBetween(1, 2);
+        }
+        assertThat(binlog.all(0)).hasSize((int) last);
+    }
+
+    @Test
+    void aSnapshotBringsTheNewestHistoryAndWhatTheNextBackupNeedsIfThatIsNotTooMuch() {
+        var state = new BinlogState();
+        var megabyte = new Command.Data(new byte[(1 << 20) - 64]);
+        for (int i = 1; i <= 1_000; i++) {
+            state.evolve(new BinlogEvent.Appended(List.of(new Entry(new LogIndex(i), new Term(1), megabyte))));
+            state.evolve(new BinlogEvent.HistoryTrimmed(LogIndex.ZERO, i));
+        }
+        var history = state.history();
+        assertThat(BinlogRetention.snapshotHistoryAfter(history, 1_000, 1L << 40, 0))
+                .isEqualTo(984);
+        assertThat(BinlogRetention.snapshotHistoryAfter(history, 1_000, 600 << 20, 501))
+                .isEqualTo(500);
+        assertThat(BinlogRetention.snapshotHistoryAfter(history, 1_000, 400 << 20, 501))
+                .isEqualTo(984);
+    }
+
     @Test
     void aCorruptRowIsReported() {
         binlog.write(set("a", 1000));
@@ -258,7 +319,7 @@ class ChangeLogTest {
     @Test
     void theOldestEntriesAreRemovedBySize() {
         binlog.fill(30);
-        binlog.checkpoint(1_000_000, 0);
+        binlog.checkpoint(1_100_000, 0);
         binlog.restart();
         assertThat(binlog.log.keptAfter()).isEqualTo(20);
         assertThat(binlog.rows.firstKey()).isEqualTo(21);
@@ -292,7 +353,7 @@ class ChangeLogTest {
     @Test
     void aSnapshotBringsItsHistoryEvenIfTheReceiverRestartsBeforeItIsInstalled() {
         binlog.fill(30);
-        binlog.checkpoint(1_000_000, 0);
+        binlog.checkpoint(1_100_000, 0);
         var copy = new Binlog();
         copy.fill(3);
         copy.fetch(binlog, 2);

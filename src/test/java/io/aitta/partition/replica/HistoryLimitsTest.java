@@ -10,26 +10,30 @@ import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.Replays;
-import io.aitta.storage.rocksdb.DiskSpace;
+import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The history that a binlog retains for watches and backups must not exhaust a node's disk or memory. */
+/** The history that a binlog retains must not exhaust a node's disk or memory. */
 @Tag("slow")
 class HistoryLimitsTest extends LiveGroup {
     private static final int MIB = 1 << 20;
     private static final int VALUE_BYTES = 256 << 10;
 
     private LiveNode n1;
+    private long budgetBytes = 1 << 30;
+    private BinlogRetention retention;
 
     /** Leaves one value in the store, and 12 MiB of history. */
     @BeforeEach
     void fill() {
         start(N1);
         n1 = nodes.get(0);
+        retention = new BinlogRetention(n1.replicas, () -> budgetBytes, Duration.ofDays(30));
         for (int i = 0; i < 48; i++) {
             n1.write(P, "k", new byte[VALUE_BYTES]);
         }
@@ -37,15 +41,27 @@ class HistoryLimitsTest extends LiveGroup {
     }
 
     @Test
-    void aNearlyFullDiskGetsBackAsMuchOfTheHistoryAsItNeeds() {
-        checkpointWith(DiskSpace.LOW);
-        checkpointWith(DiskSpace.ENOUGH);
-        assertThat(binlogBytes(n1)).isBetween(6 * MIB, 7 * MIB);
+    void theHistoryGivesWayAtOnceWhenTheDiskRunsShortEvenIfABackupNeedsIt() {
+        n1.replicas.setLastBackup(1);
+        budgetBytes = 14 * MIB;
+        assertThat(retention.mustShrink()).isFalse();
+        checkpoint();
+        assertThat(n1.replicas.retention().getNeededBytes()).isBetween(12L * MIB, 13L * MIB);
+        assertThat(n1.replicas.retention().getSlowestReader()).isEqualTo("the next incremental backup (partition p/0)");
 
-        for (int i = 0; i < 6; i++) {
-            checkpointWith(DiskSpace.LOW);
-        }
+        budgetBytes = 2 * MIB;
+        assertThat(retention.mustShrink()).isTrue();
+        checkpoint();
+        assertThat(retention.mustShrink()).isFalse();
         assertThat(binlogBytes(n1)).isBetween(MIB, 2 * MIB);
+        checkpoint();
+        assertThat(n1.replicas.retention().getNeededBytes()).isZero();
+        assertThat(n1.replicas.retention().getLostReaders()).isOne();
+
+        n1.replicas.setClusterVersion(1);
+        budgetBytes = 1 << 30;
+        checkpoint();
+        assertThat(n1.replicas.retention().getBudgetBytes()).as("while a rollback is possible").isEqualTo(256 * MIB);
     }
 
     @Test
@@ -81,17 +97,12 @@ class HistoryLimitsTest extends LiveGroup {
         n2.await("installed", () -> n2.replicas.get(P).appliedIndex() > 0);
     }
 
-    private void checkpointWith(DiskSpace space) {
-        n1.replicas.disks().heard(N1, space);
-        checkpoint();
-    }
-
     private void checkpoint() {
         var replica = n1.replicas.get(P);
         var applied = replica.store().applyState();
         n1.store.flush();
-        replica.decide(
-                new Input.StoreFlushed(new LogIndex(applied.getAppliedIndex()), new Term(applied.getAppliedTerm())));
+        var flushed = new Input.StoreFlushed(new LogIndex(applied.getAppliedIndex()), new Term(applied.getAppliedTerm()));
+        retention.plan(Map.of(replica, flushed)).forEach(LocalReplica::decide);
         // This write follows the checkpoint and its purge, and a full disk accepts it.
         n1.write(P, Operations.removeExpired(1));
     }

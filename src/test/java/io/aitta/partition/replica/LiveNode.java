@@ -129,10 +129,8 @@ public final class LiveNode implements AutoCloseable {
                         1_000 * MILLI,
                         SizeLimits.APPEND,
                         16,
-                        256,
-                        1 << 10),
-                new ReplicaContext.ReplicaLimits(
-                        1_000, 1_000, 256, 512 << 10, 16 << 20, Duration.ofDays(30), Duration.ofSeconds(5)),
+                        256),
+                new ReplicaContext.ReplicaLimits(1_000, 1_000, 256, 512 << 10, Duration.ofSeconds(5)),
                 snapshotLimits,
                 store,
                 journal.binlogs(),

@@ -51,7 +51,7 @@ public final class ReadingNode {
         // A replica's actor asks the store only for its rows.
         var store = (Store) Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {Store.class}, (proxy, method, arguments) -> rows);
-        var limits = new ReplicaContext.ReplicaLimits(1, 100, 1, 1, 1, Duration.ZERO, Duration.ofSeconds(5));
+        var limits = new ReplicaContext.ReplicaLimits(1, 100, 1, 1, Duration.ofSeconds(5));
         context = new ReplicaContext(
                 id,
                 null,

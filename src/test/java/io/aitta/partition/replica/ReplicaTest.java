@@ -103,7 +103,7 @@ class ReplicaTest {
         var replicaContext = new ReplicaContext(
                 N1,
                 null,
-                new ReplicaContext.ReplicaLimits(8, 2, 4, 500, 1 << 20, Duration.ofDays(30), Duration.ofSeconds(5)),
+                new ReplicaContext.ReplicaLimits(8, 2, 4, 500, Duration.ofSeconds(5)),
                 new SnapshotLimits(1, 0),
                 new OneReplica(store),
                 null,

@@ -27,6 +27,8 @@ enum ShellBug {
     PURGES_BEFORE_WRITE_BACK(Kind.POWER_CUT),
     /** A snapshot transfer resumes with the rows of a later index. */
     RESUMES_ANOTHER_SNAPSHOT(Kind.ISOLATION),
+    /** A purge also removes the first row of the retained history. */
+    GAP_AT_START_OF_HISTORY(Kind.ISOLATION),
     /** A parent keeps evaluating with the slots that it had before a split. */
     PARENT_KEEPS_SLOTS(null),
     /** Versions start again after a split. */

@@ -78,6 +78,9 @@ final class ShellNode {
         this.id = id;
         this.world = world;
         this.disk = new SimulatedDisk(world.time, world.random, world.planted == ShellBug.DISKS_LIE);
+        if (world.planted == ShellBug.GAP_AT_START_OF_HISTORY) {
+            disk.purgeOneRowTooMany();
+        }
         this.bootedNanos = world.random.nextLong(TimeUnit.DAYS.toNanos(10));
         this.storeDirectory = world.directory.resolve(id + "-0");
     }
@@ -229,10 +232,8 @@ final class ShellNode {
                             300 * MILLI,
                             SizeLimits.APPEND,
                             4,
-                            8,
-                            1 << 10),
-                    new ReplicaContext.ReplicaLimits(
-                            24, 12, 8, 512 << 10, 1 << 20, Duration.ofDays(30), Duration.ofSeconds(5)),
+                            8),
+                    new ReplicaContext.ReplicaLimits(24, 12, 8, 512 << 10, Duration.ofSeconds(5)),
                     snapshotLimits,
                     world.snapshots.watch(id, FaultyStore.of(store, world.planted)),
                     disk.binlogs(),
@@ -251,9 +252,25 @@ final class ShellNode {
                     Adapter.toTyped(system),
                     FaultyStore.forCheckpoints(store, world.planted),
                     replicas,
+                    retention(),
                     world.checkpointInterval,
                     4 << 20);
             replicas.stalls().start(id, Adapter.toTyped(system), disk::busyNanos, STALL);
+        }
+
+        /**
+         * The peers of n2 catch up from its binlog, however far they lag. The other nodes retain little, and prefer snapshots.
+         * So does n2 if the planted bug is not one of the binlog, because several of those bugs need snapshots.
+         */
+        private BinlogRetention retention() {
+            boolean prefersLog = id.value().equals("n2")
+                    && (world.planted == ShellBug.NONE || world.planted == ShellBug.GAP_AT_START_OF_HISTORY);
+            return new BinlogRetention(replicas, () -> prefersLog ? 64 << 20 : 1 << 20, Duration.ofDays(30)) {
+                @Override
+                long snapshotTo(LocalReplica replica, long flushed) {
+                    return prefersLog ? 0 : replica.history.indexBefore(flushed, 1 << 10);
+                }
+            };
         }
 
         private ActorRef<Replica.Command> startEntity(PartitionId of) {

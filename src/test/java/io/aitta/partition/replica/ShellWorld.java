@@ -6,6 +6,7 @@ import io.aitta.history.History;
 import io.aitta.history.Linearizability;
 import io.aitta.kv.SlotRanges;
 import io.aitta.sim.VirtualTime;
+import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.topology.PartitionInfo;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,6 +19,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -112,6 +114,7 @@ final class ShellWorld implements AutoCloseable {
         queues.forEach(ShellQueue::check);
         topology.partitions().forEach(this::checkReplicasAreEqual);
         nodes.values().forEach(ShellNode::checkHeapIsReleased);
+        checkHistories();
         var verdict = Linearizability.check(history);
         trace("the history is %s", verdict.getClass().getSimpleName());
         if (verdict instanceof Linearizability.Result.NotLinearizable wrong) {
@@ -271,6 +274,48 @@ final class ShellWorld implements AutoCloseable {
         if (Set.copyOf(contents.values()).size() > 1) {
             throw new AssertionError("the replicas of " + partition.id() + " differ: " + contents);
         }
+    }
+
+    /** Each replica can read all that it claims to retain, without a gap, and all replicas have the same entries. */
+    private void checkHistories() {
+        var reads = new ArrayList<CompletableFuture<Void>>();
+        for (var partition : topology.partitions()) {
+            var contents = new HashMap<Long, Integer>();
+            for (var node : nodes.values()) {
+                var replica = node.process().orElseThrow().replicas.get(partition.id());
+                reads.add(checkHistory(replica, replica.history.keptAfter(), contents));
+            }
+        }
+        var all = CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new));
+        long limit = time.nanos() + RECOVERY;
+        while (!all.isDone() && time.nanos() < limit) {
+            until(time.nanos() + 10 * MILLI);
+        }
+        if (!all.isDone()) {
+            throw new AssertionError("the histories were not read in time");
+        }
+        all.join();
+    }
+
+    /** @param contents a hash of each entry that any replica of the partition has, by its index */
+    private CompletableFuture<Void> checkHistory(LocalReplica replica, long after, Map<Long, Integer> contents) {
+        if (after >= replica.appliedIndex()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        var read = replica.changes().oldestAfter(after, replica.store().applyState());
+        return read.toCompletableFuture().thenCompose(entries -> {
+            long index = after;
+            for (var entry : entries) {
+                int hash = BinlogCodec.encode(List.of(entry)).hashCode();
+                if (entry.index().value() != ++index || contents.computeIfAbsent(index, first -> hash) != hash) {
+                    throw failed(replica.node() + " has another entry than " + index + " of " + replica.id());
+                }
+            }
+            if (index == after) {
+                throw failed(replica.node() + " lacks the entries after " + after + " of " + replica.id());
+            }
+            return checkHistory(replica, index, contents);
+        });
     }
 
     private String contentOf(ShellNode node, PartitionInfo partition) {

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Snapshots from n1 to n2. They are necessary because n1 has removed the beginning of its Raft logs. */
+/** Snapshots from n1 to n2. A new replica always needs one, and n1 prefers one for a replica that lags. */
 @Tag("slow")
 class SnapshotTransferTest {
     private static final int MIB = 1 << 20;
@@ -209,7 +209,7 @@ class SnapshotTransferTest {
         addLearner(p);
         n1.write(p, "seen", new byte[1]);
         n2.await("installed", () -> isInstalled(p) && n2.replicas.get(p).getsNewEntries());
-        // An entry that comes by the log shows that n1 keeps no more entries for the snapshot.
+        // An entry that comes by the log shows that n1 regards the snapshot transfer as complete.
         n1.write(p, "seen", new byte[1]);
         n2.await("it follows", () -> isInstalled(p));
         var response = new CompletableFuture<ChangeAccess.Response>();
@@ -266,7 +266,7 @@ class SnapshotTransferTest {
         limits.fetching.nanosAfter(-(1 << 30), System.nanoTime());
     }
 
-    /** Writes 3 MiB that do not compress, and then removes them from the Raft log. */
+    /** Writes 3 MiB that do not compress, and then makes a snapshot cheaper than their entries. */
     private void fill(PartitionId partition) {
         n1.await("primary", () -> n1.isPrimary(partition));
         var random = new Random(partition.partition());
@@ -277,11 +277,10 @@ class SnapshotTransferTest {
         }
         n1.store.flush();
         var applyState = n1.replicas.get(partition).store().applyState();
+        var index = new LogIndex(applyState.getAppliedIndex());
         n1.replicas
                 .get(partition)
-                .log
-                .tell(new ReplicaLog.Decide(new Input.StoreFlushed(
-                        new LogIndex(applyState.getAppliedIndex()), new Term(applyState.getAppliedTerm()))));
+                .decide(new Input.StoreFlushed(index, new Term(applyState.getAppliedTerm()), LogIndex.ZERO, index));
     }
 
     private void addLearner(PartitionId partition) {

@@ -83,14 +83,8 @@ class SplitTest {
         n2.await("it has split", () -> n2.store.partitions().size() == 3);
         var applied = root.store().applyState();
         var index = new LogIndex(applied.getAppliedIndex());
-        String key = KEYS.stream()
-                .filter(one -> viewOf(n1).ownerOf(one).equals(ROOT))
-                .findFirst()
-                .orElseThrow();
-        // The log averages the sizes of entries up to 256 KiB, so only a larger one surely displaces those before it.
-        n1.write(ROOT, "{" + key + "}-large", new byte[300_000]);
         n1.store.flush();
-        root.decide(new Input.StoreFlushed(index.next(), new Term(applied.getAppliedTerm())));
+        root.decide(new Input.StoreFlushed(index, new Term(applied.getAppliedTerm()), index, LogIndex.ZERO));
 
         root.decide(new Input.PeerReachable(N3));
 

@@ -108,8 +108,7 @@ class WriteQueueTest {
     }
 
     private static ReplicaLimits limits(int writes, int batchOperations, int batchBytes) {
-        return new ReplicaLimits(
-                writes, 10, batchOperations, batchBytes, 1 << 20, Duration.ofDays(30), Duration.ofSeconds(5));
+        return new ReplicaLimits(writes, 10, batchOperations, batchBytes, Duration.ofSeconds(5));
     }
 
     private static Replica.Write write(long group, int operations, int size) {

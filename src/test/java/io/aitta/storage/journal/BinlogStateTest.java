@@ -1,57 +1,64 @@
 package io.aitta.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
-import io.aitta.common.SizeLimits;
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.proto.record.v1.DurableState;
+import io.aitta.proto.record.v1.RowAt;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
-import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class BinlogStateTest {
     private static final Term TERM = new Term(1);
-    private static final LogIndex FIRST = new LogIndex(1);
+    private static final Command BATCH = new Command.Data(new byte[100_000]);
 
-    private final List<EventRow> journal = new ArrayList<>();
-    private BinlogState state = new BinlogState();
+    private final BinlogState state = new BinlogState();
 
-    /** One write in each checkpoint interval, for 12 hours. A few are large, and the node restarts once. */
     @Test
-    void aPartitionWithFewWritesKeepsASmallIndexThatFindsEveryEntryInOneRead() {
-        int entries = 3_000;
-        for (int i = 1; i <= entries; i++) {
-            var index = new LogIndex(i);
-            var command = new Command.Data(new byte[i % 700 == 0 ? 1 << 20 : 200]);
-            persist(new BinlogEvent.Appended(List.of(new Entry(index, TERM, command))));
-            persist(new BinlogEvent.CheckpointTaken(index, TERM, FIRST));
-            if (i == 1_000) {
-                state = BinlogCodec.decodeState(BinlogCodec.encode(state));
-            }
+    void theCheckpointOfAHundredGigabytesTakesAFewKilobytes() {
+        state.history().allowLargeChunks();
+        for (int i = 0; i < 1_000; i++) {
+            append(1_000);
+            checkpoint(0);
         }
-
-        assertThat(state.rows().runs()).hasSizeLessThan(40);
-        assertThat(state.rowOf(new LogIndex(entries))).isEqualTo(journal.size() - 1);
-        for (var index = FIRST; index.value() <= entries; index = index.next()) {
-            long row = 2 * index.value() - 1;
-            long from = state.rowOf(index);
-            assertThat(from).isBetween(1L, row);
-            assertThat(journal.subList((int) from - 1, (int) row - 1).stream()
-                            .mapToInt(skipped -> skipped.payload().length)
-                            .sum())
-                    .isLessThan(SizeLimits.APPEND / 2);
-        }
-        var wanted = new LogIndex(1_234);
-        assertThat(state.entriesOf(journal.subList((int) state.rowOf(wanted) - 1, journal.size()), wanted, wanted))
-                .extracting(Entry::index)
-                .containsExactly(wanted);
+        assertThat(BinlogCodec.encode(state)).hasSizeLessThan(10_000);
+        assertThat(state.history().keptAfter()).isZero();
+        assertThat(state.history().indexBefore(1_000_000, 10_000_000_000L)).isBetween(899_000L, 901_000L);
     }
 
-    private void persist(BinlogEvent event) {
-        state.evolve(event);
-        journal.add(new EventRow(state.sequenceNumber(), "", 0, "", 4, "", BinlogCodec.encode(event)));
+    @Test
+    void untilTheUpgradeIsFinalizedACheckpointHasTheRowsThatTheFirstReleaseReads()
+            throws InvalidProtocolBufferException {
+        append(4);
+        checkpoint(2);
+        append(2);
+        assertThat(DurableState.parseFrom(BinlogCodec.encode(state)).getRowsList())
+                .extracting(RowAt::getFirstIndex, RowAt::getSequenceNumber)
+                .containsExactly(tuple(3L, 3L), tuple(5L, 6L), tuple(6L, 7L));
+    }
+
+    /** A replay may divide the entries into other chunks than those for which the event was made. */
+    @Test
+    void aTrimNeverRemovesEntriesAfterItsIndex() {
+        append(6);
+        state.evolve(new BinlogEvent.HistoryTrimmed(new LogIndex(3), 0));
+        assertThat(state.history().keptAfter()).isEqualTo(2);
+    }
+
+    private void append(int entries) {
+        for (int i = 0; i < entries; i++) {
+            var index = state.durable().log().lastIndex().next();
+            state.evolve(new BinlogEvent.Appended(List.of(new Entry(index, TERM, BATCH))));
+        }
+    }
+
+    private void checkpoint(long base) {
+        state.evolve(new BinlogEvent.CheckpointTaken(state.durable().log().lastIndex(), TERM, new LogIndex(base + 1)));
     }
 }

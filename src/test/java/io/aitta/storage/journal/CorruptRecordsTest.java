@@ -160,7 +160,8 @@ class CorruptRecordsTest {
             assertThat(recovered.durable().ballot()).isEqualTo(VOTE);
             assertThat(recovered.durable().membership()).isEqualTo(GROUP);
             assertThat(recovered.durable().log().base().value()).isEqualTo(base);
-            assertThat(recovered.entriesOf(rows, new LogIndex(base + 1), new LogIndex(4)))
+            assertThat(rows.stream().flatMap(row -> History.entriesIn(row).stream()))
+                    .filteredOn(entry -> entry.index().value() > base)
                     .hasSize((int) (4 - base));
             assertThat(recovered.history().keptAfter()).isEqualTo(historyAfter);
         }
@@ -175,7 +176,7 @@ class CorruptRecordsTest {
 
     @Test
     void aRowThatTheCheckpointAndTheStoreHaveIsDiscardedWithTheHistoryBeforeIt() throws IOException {
-        withEachBitOf("vote", () -> assertContinues(2, 0, "Row 2 of the binlog a is corrupt"));
+        withEachBitOf("vote", () -> assertContinues(0, 0, "Row 2 of the binlog a is corrupt"));
         withEachBitOf("applied", () -> assertContinues(2, 2, "Row 3 of the binlog a is corrupt"));
         assertContinues(2, 2, "no longer used");
     }
@@ -186,6 +187,23 @@ class CorruptRecordsTest {
         Arrays.fill(content, 1024, 1536, (byte) 0);
         use(content);
         assertContinues(2, 2, "Row 4 of the binlog a is corrupt");
+    }
+
+    @Test
+    void aRowIsDiscardedEvenIfItsChunkContinuesWithEntriesThatTheStoreLacks() throws IOException {
+        try (var log = open()) {
+            add(log, "flush", new BinlogEvent.CheckpointTaken(new LogIndex(3), new Term(2), new LogIndex(1)));
+            add(log, "checkpoint", new SegmentRecord(Kind.SNAPSHOT, "a", Rig.row(8, BinlogCodec.encode(state))));
+        }
+        var content = Files.readAllBytes(segment);
+        content[Location.end(locations.get("unapplied")) - 1] ^= 1;
+        Files.write(segment, content);
+        try (var log = open()) {
+            var recovered = BinlogCodec.decodeState(
+                    log.newestSnapshot("a").orElseThrow().payload());
+            assertThat(recovered.history().keptAfter()).isEqualTo(3);
+            assertThat(recovered.oldestUnflushed().orElseThrow().getFirstRow()).isEqualTo(6);
+        }
     }
 
     @Test

@@ -53,6 +53,7 @@ public final class SimulatedDisk {
     private final VirtualTime time;
     private final Random random;
     private final boolean lies;
+    private int extraPurgedRows;
     private final Map<String, TreeMap<Long, PersistentRepr>> rows = new HashMap<>();
     private final Map<String, Long> highest = new HashMap<>();
     private final Map<String, TreeMap<Long, SelectedSnapshot>> checkpoints = new HashMap<>();
@@ -246,7 +247,8 @@ public final class SimulatedDisk {
                 var removed = new CompletableFuture<Void>();
                 write(null, () -> {
                     var all = rowsOf(persistenceId);
-                    var old = all.headMap(Math.min(toSequence, highest.getOrDefault(persistenceId, 0L) - 1), true);
+                    long to = Math.min(toSequence + extraPurgedRows, highest.getOrDefault(persistenceId, 0L) - 1);
+                    var old = all.headMap(to, true);
                     old.clear();
                     var kept = checkpointsOf(persistenceId);
                     if (!kept.isEmpty()) {
@@ -257,6 +259,11 @@ public final class SimulatedDisk {
                 return removed;
             }
         };
+    }
+
+    /** Plants a bug: each purge also removes the oldest row that it should keep. */
+    public void purgeOneRowTooMany() {
+        extraPurgedRows = 1;
     }
 
     /** The plugin for events. */

@@ -1,0 +1,34 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.PartitionId;
+import java.util.LinkedHashMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Divides the bytes that a node sends from its binlogs among the partitions whose replicas catch up. Each partition has a
+ * few reads in flight. If all of them read full messages, a node that returns with a thousand replicas would receive
+ * gigabytes at once. Thread-safe.
+ */
+final class CatchUpBudget {
+    /** The size of one read of each partition, for all partitions together. */
+    private static final int TOTAL_BYTES = 2 << 20;
+
+    private static final int MIN_READ_BYTES = 16 << 10;
+
+    /** A partition that has not read for this long has no share. */
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /** The time of each partition's last read, the earliest first. */
+    private final LinkedHashMap<PartitionId, Long> lastReads = new LinkedHashMap<>();
+
+    /** The size of a read that a partition begins now. */
+    synchronized int bytesOfRead(PartitionId partition, long nowNanos) {
+        lastReads.remove(partition);
+        lastReads.put(partition, nowNanos);
+        var earliest = lastReads.values().iterator();
+        while (nowNanos - earliest.next() > IDLE_NANOS) {
+            earliest.remove();
+        }
+        return Math.max(MIN_READ_BYTES, TOTAL_BYTES / lastReads.size());
+    }
+}

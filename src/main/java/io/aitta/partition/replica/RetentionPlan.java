@@ -1,0 +1,96 @@
+package io.aitta.partition.replica;
+
+import io.aitta.proto.record.v1.HistoryChunk;
+import io.aitta.storage.journal.History;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.PriorityQueue;
+
+/**
+ * The retention rule: which chunks of a node's binlogs are removed, so that the rest fits into one budget. The oldest chunks
+ * go first, whatever their partition, because the binlogs share segment files, which are freed oldest first. Chunks that a
+ * known reader needs go only when no others are left. Not thread-safe.
+ */
+final class RetentionPlan {
+    /** Entries of this age count as needed: watches and replicas that keep up are about to read them. */
+    private static final Duration RECENT = Duration.ofMinutes(1);
+
+    /** One binlog, and how much of it the plan removes. */
+    static final class Log {
+        private final List<HistoryChunk> chunks;
+        private final long flushed;
+        private final long neededAfter;
+        private int removed;
+
+        /**
+         * @param flushed the store is durable up to this entry; later entries are never removed
+         * @param neededAfter a known reader needs the entries after this one; {@link Long#MAX_VALUE} if there is no reader
+         */
+        Log(List<HistoryChunk> chunks, long flushed, long neededAfter) {
+            this.chunks = chunks;
+            this.flushed = flushed;
+            this.neededAfter = neededAfter;
+        }
+
+        /** The index after which entries are retained; 0 for an empty history, which a snapshot may be about to fill. */
+        long keptAfter() {
+            if (removed < chunks.size()) {
+                return oldest().getFirstIndex() - 1;
+            }
+            return removed == 0 ? 0 : chunks.get(removed - 1).getLastIndex();
+        }
+
+        /** The size in the journal of the retained chunks that have entries after an index. */
+        long bytesAfter(long index) {
+            return chunks.subList(removed, chunks.size()).stream()
+                    .filter(chunk -> chunk.getLastIndex() > index)
+                    .mapToLong(History::journalBytes)
+                    .sum();
+        }
+
+        private HistoryChunk oldest() {
+            return chunks.get(removed);
+        }
+
+        private boolean mayRemoveOldest() {
+            return removed < chunks.size() && oldest().getLastIndex() <= flushed;
+        }
+
+        private long ageOfOldest(long nowMillis) {
+            return oldest().hasSeenMillis() ? nowMillis - oldest().getSeenMillis() : 0;
+        }
+
+        private boolean isOldestNeeded(long nowMillis) {
+            return oldest().getLastIndex() > neededAfter || ageOfOldest(nowMillis) < RECENT.toMillis();
+        }
+    }
+
+    private RetentionPlan() {}
+
+    /** Removes the chunks that are older than {@code keepAge}, and then as many as the budget requires and the store allows. */
+    static void trim(List<Log> logs, long budgetBytes, Duration keepAge, long nowMillis) {
+        var removable = new PriorityQueue<>(Comparator.comparing((Log log) -> log.isOldestNeeded(nowMillis))
+                .thenComparingLong(log -> -log.ageOfOldest(nowMillis)));
+        long bytes = 0;
+        for (var log : logs) {
+            while (log.mayRemoveOldest()
+                    && (log.ageOfOldest(nowMillis) > keepAge.toMillis()
+                            || log.chunks.size() - log.removed > History.MAX_CHUNKS)) {
+                log.removed++;
+            }
+            bytes += log.bytesAfter(0);
+            if (log.mayRemoveOldest()) {
+                removable.add(log);
+            }
+        }
+        while (bytes > budgetBytes && !removable.isEmpty()) {
+            var log = removable.poll();
+            bytes -= History.journalBytes(log.oldest());
+            log.removed++;
+            if (log.mayRemoveOldest()) {
+                removable.add(log);
+            }
+        }
+    }
+}

@@ -34,6 +34,21 @@ tests:
               summary: The cluster has never been backed up
               description: "Schedule aitta backup create, as docs/BACKUP.md describes. If the data needs no backup, remove this rule."
 
+  - name: binlogs of which a reader needs more and more
+    interval: 5m
+    input_series:
+      - {series: 'aitta_binlog_needed_bytes{instance="n1"}', values: 100 700 900 950}
+      - {series: 'aitta_binlog_budget_bytes{instance="n1"}', values: 1000x3}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: AittaBinlogRetentionFull, exp_alerts: []}
+      - eval_time: 15m
+        alertname: AittaBinlogRetentionFull
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: A replica or the next backup is about to lose its place in the binlogs of n1
+              description: "aitta check names it. Start absent nodes, back up now, or raise aitta.replication.retention-size."
+
   - name: a heap that is full for a moment, and one that stays full
     interval: 5m
     input_series:

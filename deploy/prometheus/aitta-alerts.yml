@@ -156,6 +156,14 @@ groups:
           summary: "The cluster has never been backed up"
           description: "Schedule aitta backup create, as docs/BACKUP.md describes. If the data needs no backup, remove this rule."
 
+      - alert: AittaBinlogRetentionFull
+        expr: aitta_binlog_needed_bytes > 0.8 * aitta_binlog_budget_bytes
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A replica or the next backup is about to lose its place in the binlogs of {{ $labels.instance }}"
+          description: "aitta check names it. Start absent nodes, back up now, or raise aitta.replication.retention-size."
+
       - alert: AittaRequestsAreRejected
         expr: sum by (instance) (rate(aitta_errors_total{reason="OVERLOADED"}[5m])) > 1
         for: 5m

@@ -125,6 +125,7 @@ final class ClusterSimulation {
         this.bug = ClusterBug.NONE;
         this.trace = null;
         this.maxSnapshotNanos = MAX_SNAPSHOT_NANOS;
+        this.trimsLogs = false;
         this.config = ReplicaSettings.read(defaults).replication();
         var orchestration = OrchestratorSettings.from(defaults.config());
         this.settings = orchestration.reconciler();

@@ -2,7 +2,11 @@ package io.aitta.api;
 
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.config.GrpcSettings;
+import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.ErrorReason;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.http.javadsl.model.HttpHeader;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -13,21 +17,29 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * @param deadlineNanos on {@link System#nanoTime()}'s clock
  * @param memory accounts for results that the request collects before it responds; released when it completes
  * @param caller the name of the caller's token, which owns the scripts that it sends; empty outside the gRPC port
+ * @param connection the same for calls whose writes must stay in order: see {@link PartitionAccess.Write#connection}
  */
-public record Call(long deadlineNanos, RequestContext context, Reservation memory, String caller) {
+public record Call(long deadlineNanos, RequestContext context, Reservation memory, String caller, int connection) {
     private static final int MAX_TIMEOUT_DIGITS = 8;
 
-    /** Creates a call without a memory reservation. */
+    /** Creates a call without a memory reservation, and without an order relative to other calls. */
     public Call(long deadlineNanos, RequestContext context) {
-        this(deadlineNanos, context, Reservation.NONE, "");
+        this(deadlineNanos, context, Reservation.NONE, "", ThreadLocalRandom.current().nextInt());
     }
 
     public Call chargedTo(Reservation reservation) {
-        return new Call(deadlineNanos, context, reservation, caller);
+        return new Call(deadlineNanos, context, reservation, caller, connection);
     }
 
     public Call by(String name) {
-        return new Call(deadlineNanos, context, memory, name);
+        return new Call(deadlineNanos, context, memory, name, connection);
+    }
+
+    /** Marks writes as those of this call's connection. */
+    public List<PartitionAccess.Write> inOrder(List<PartitionAccess.Write> writes) {
+        var marked = new ArrayList<PartitionAccess.Write>(writes.size());
+        writes.forEach(write -> marked.add(write.from(connection)));
+        return marked;
     }
 
     /** A call that is not counted in the request metrics: administration over HTTP. */

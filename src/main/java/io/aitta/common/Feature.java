@@ -11,6 +11,9 @@ import java.util.Arrays;
 public enum Feature {
     /** Everything in release 0.1.0. */
     BASE(1),
+    /** A lane tags its operations, so that the primary can defer those that would wait for the disk. */
+    DEFERRED_WRITES(2),
+
     /** Redis's WATCH notices a key that was created and removed again, and writes that leave a key as it was. */
     STRICT_WATCH(2),
     /** The receiver of a snapshot has several requests in flight. */

@@ -31,10 +31,13 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import java.util.function.ToIntFunction;
 
@@ -65,6 +68,8 @@ import java.util.function.ToIntFunction;
  * <p>A {@link Request} is evaluated up to some operation, and is never continued in another entry. So whatever is committed
  * of it is a prefix, and its sender can keep its writes in order.
  *
+ * <p>An operation of that prefix may be <em>deferred</em> instead of waiting for the disk: see {@link Deferral}.
+ *
  * <p>A blocking command that finds nothing becomes one of the {@link Waiters}. The operation that makes an element
  * available serves the oldest of them in the same entry, unless the waiter's node must first show that it is alive. The
  * result stays in a mailbox ({@link SessionTable}) until the waiter's lane has polled it.
@@ -81,6 +86,14 @@ public final class Evaluator {
 
     /** Removals are collected up to this number, because each search for expired keys visits all buckets. */
     private static final int REMOVALS_AT_ONCE = 2_000;
+
+    /** Writers continue while the rows of a removal are being loaded, until they owe this many removals. */
+    private static final int MAX_OWED_REMOVALS = 10 * REMOVALS_AT_ONCE;
+
+    /** After this many loads in a row that did not help, a removal waits for the disk. */
+    private static final int MAX_REMOVAL_LOADS = 2;
+
+    private static final Outcome DEFERRED = Outcome.newBuilder().setDeferred(true).build();
 
     private static final Operation REMOVAL = Operation.newBuilder()
             .setRemoveExpired(RemoveExpiredOperation.newBuilder().setLimit(REMOVALS_AT_ONCE))
@@ -106,8 +119,13 @@ public final class Evaluator {
      * @param stamp a request with the same stamp gets the same outcomes, and one with a lower sequence number is rejected.
      *     Null if the request is never sent again
      * @param operations each a serialized {@code aitta.record.v1.Operation}; must not be modified afterwards
+     * @param tags one for each operation, as {@link Deferral} explains. Empty if no operation may be deferred
      */
-    public record Request(SessionStamp stamp, List<byte[]> operations) {}
+    public record Request(SessionStamp stamp, List<byte[]> operations, List<Integer> tags) {
+        public Request(SessionStamp stamp, List<byte[]> operations) {
+            this(stamp, operations, List.of());
+        }
+    }
 
     /**
      * The result of evaluating requests.
@@ -166,6 +184,12 @@ public final class Evaluator {
 
     /** How many expired keys must be removed for the expiry times that were written. */
     private long owedRemovals;
+
+    /** How often the rows of the next removal have been loaded, and whether the last of these loads has ended. */
+    private int removalLoads;
+
+    private BooleanSupplier isRemovalLoaded = () -> true;
+    private Deferral deferral = Deferral.NEVER;
 
     private WorkMemory memory = new WorkMemory(Long.MAX_VALUE);
     private ToIntFunction<Publication> subscribers = message -> 0;
@@ -232,15 +256,19 @@ public final class Evaluator {
 
     private Result fill(Batch batch, List<Request> requests) {
         batch.serveWaiters();
-        if (owedRemovals >= REMOVALS_AT_ONCE && !batch.hasServedWaiter) {
+        if (isRemovalDue() && !batch.hasServedWaiter) {
             batch.removeExpired();
         }
         for (var request : requests) {
-            if (owedRemovals >= REMOVALS_AT_ONCE || !batch.add(request)) {
+            if (isRemovalDue() || !batch.add(request)) {
                 break;
             }
         }
         return batch.finish();
+    }
+
+    private boolean isRemovalDue() {
+        return owedRemovals >= MAX_OWED_REMOVALS || owedRemovals >= REMOVALS_AT_ONCE && isRemovalLoaded.getAsBoolean();
     }
 
     private void advanceTime(long nowMillis) {
@@ -347,6 +375,12 @@ public final class Evaluator {
         return this;
     }
 
+    /** Without this, every operation waits for its rows. */
+    public Evaluator deferring(Deferral coldOperations) {
+        deferral = coldOperations;
+        return this;
+    }
+
     /** Charges the waiters and sessions to a node's budget. The caller must then {@link #close} this. */
     public Evaluator chargedTo(HeapBudget heap) {
         waiters.chargeTo(heap.pool(HeapShare.WAITERS));
@@ -444,10 +478,16 @@ public final class Evaluator {
         }
 
         void removeExpired() {
-            var outcome = execute(REMOVAL);
+            var outcome = execute(REMOVAL, removalLoads < MAX_REMOVAL_LOADS && owedRemovals < MAX_OWED_REMOVALS);
             if (outcome == null) {
                 return;
             }
+            if (outcome.hasDeferred()) {
+                removalLoads++;
+                isRemovalLoaded = deferral.loadInBackground(REMOVAL.toByteArray());
+                return;
+            }
+            removalLoads = 0;
             int lookedAt = outcome.getRemoveExpired().getLookedAt();
             boolean mayBeMore = lookedAt == REMOVALS_AT_ONCE || lookedAt > 0 && keys.shouldYield();
             owedRemovals = mayBeMore ? owedRemovals - lookedAt : 0;
@@ -470,9 +510,13 @@ public final class Evaluator {
             }
             var outcomes = new ArrayList<byte[]>(request.operations().size());
             var kept = BatchOutcome.newBuilder();
+            var deferredConnections = new HashSet<Integer>();
             for (byte[] operation : request.operations()) {
+                int tag = request.tags().isEmpty() ? 0 : request.tags().get(outcomes.size());
                 // An operation must not take the element of a waiter that did not fit.
-                byte[] outcome = !isEmpty() && (isFull() || waiters.next() != null) ? null : add(operation);
+                byte[] outcome = !isEmpty() && (isFull() || waiters.next() != null)
+                        ? null
+                        : addInOrder(operation, tag, deferredConnections);
                 if (outcome == null) {
                     break;
                 }
@@ -493,6 +537,19 @@ public final class Evaluator {
             }
             isStarved &= outcomes.isEmpty();
             return outcomes.size() == request.operations().size();
+        }
+
+        /** An operation does not overtake a deferred one of its connection. */
+        private byte[] addInOrder(byte[] operation, int tag, Set<Integer> deferredConnections) {
+            isInOwnSession = false;
+            if (!deferredConnections.isEmpty() && deferredConnections.contains(Deferral.connectionOf(tag))) {
+                return admit(DEFERRED);
+            }
+            byte[] outcome = add(operation, Deferral.mayDefer(tag));
+            if (outcome != null && Deferral.isDeferred(outcome)) {
+                deferredConnections.add(Deferral.connectionOf(tag));
+            }
+            return outcome;
         }
 
         private boolean isFull() {
@@ -527,8 +584,7 @@ public final class Evaluator {
         }
 
         /** Returns the outcome; null if the operation has to wait for another entry. */
-        private byte[] add(byte[] encoded) {
-            isInOwnSession = false;
+        private byte[] add(byte[] encoded, boolean mayDefer) {
             var operation = OperationType.decode(encoded)
                     .filter(decoded -> !decoded.hasPoll())
                     .orElse(null);
@@ -541,17 +597,17 @@ public final class Evaluator {
                 return admit(wrongPartition());
             }
             if (!operation.hasWait() && !operation.hasCancel()) {
-                return addWrite(operation);
+                return addWrite(operation, mayDefer);
             }
             var wait = operation.hasWait() ? operation.getWait() : operation.getCancel();
-            byte[] outcome = addWait(operation, wait);
-            if (outcome != null) {
+            byte[] outcome = addWait(operation, wait, mayDefer);
+            if (outcome != null && !Deferral.isDeferred(outcome)) {
                 sessions.forgetDeliveries(wait.getLane(), wait.getDeliveredBelow(), timestampMillis);
             }
             return outcome;
         }
 
-        private byte[] addWrite(Operation operation) {
+        private byte[] addWrite(Operation operation, boolean mayDefer) {
             var stamp = operation.hasSession() ? operation.getSession() : null;
             int keysChecksum = stamp == null ? 0 : Operations.checksum(operation);
             var known =
@@ -559,7 +615,7 @@ public final class Evaluator {
             if (known.isPresent()) {
                 return admit(known.get(), 0);
             }
-            var outcome = execute(operation);
+            var outcome = execute(operation, mayDefer);
             while (outcome != null && waiters.preempt(keys.ownChanges())) {
                 keys.rollBack();
                 serveWaiters();
@@ -567,13 +623,13 @@ public final class Evaluator {
                     // The entry is full.
                     return null;
                 }
-                outcome = execute(operation);
+                outcome = execute(operation, mayDefer);
             }
             isStarved = outcome == null;
             if (isStarved) {
                 return null;
             }
-            if (outcome.hasRejected()) {
+            if (outcome.hasRejected() || outcome.hasDeferred()) {
                 return admit(outcome);
             }
             int overhead = (stamp == null ? 0 : sessions.overheadOf(stamp))
@@ -590,7 +646,7 @@ public final class Evaluator {
         }
 
         /** Registers a waiter, which may be known already, or cancels it. */
-        private byte[] addWait(Operation operation, Wait wait) {
+        private byte[] addWait(Operation operation, Wait wait, boolean mayDefer) {
             var lane = waiters.heardFrom(wait, position, wallClockMillis);
             long since = wait.getSince() == 0 ? position : wait.getSince();
             var waiting = Outcome.newBuilder()
@@ -609,12 +665,12 @@ public final class Evaluator {
                 }
                 return admit(Outcome.newBuilder().setCanceled(true).build());
             }
-            var outcome = execute(operation);
+            var outcome = execute(operation, mayDefer);
             isStarved = outcome == null;
             if (isStarved) {
                 return null;
             }
-            if (outcome.hasRejected()) {
+            if (outcome.hasRejected() || outcome.hasDeferred()) {
                 return admit(outcome);
             }
             // A command with invalid arguments has neither written nor replied nil.
@@ -648,7 +704,7 @@ public final class Evaluator {
         void serveWaiters() {
             waiters.resumeQueues();
             for (Waiters.Waiter waiter; (waiter = waiters.next()) != null && !(hasServedWaiter && isFull()); ) {
-                var outcome = sessions.isMailboxFull(waiter.lane().id) ? null : execute(waiter.operation());
+                var outcome = sessions.isMailboxFull(waiter.lane().id) ? null : execute(waiter.operation(), false);
                 if (outcome == null) {
                     deliver(waiter, TRY_AGAIN);
                     continue;
@@ -690,14 +746,14 @@ public final class Evaluator {
         }
 
         /**
-         * Runs an operation. Unless it is rejected, the caller must {@link #keep} its writes or roll them back.
+         * Runs an operation. Unless it is rejected or deferred, the caller must {@link #keep} its writes or roll them back.
          *
          * @return null if the node has no memory for it now
          */
-        private Outcome execute(Operation operation) {
+        private Outcome execute(Operation operation, boolean mayDefer) {
             keys.begin(Operations.maxBytes(operation));
-            var outcome = attempt(operation);
-            if (outcome == null || outcome.hasRejected()) {
+            var outcome = mayDefer ? attemptWithoutWaiting(operation) : attempt(operation);
+            if (outcome == null || outcome.hasRejected() || outcome.hasDeferred()) {
                 keys.rollBack();
                 if (isEmpty()) {
                     // At once, or two large operations could starve each other.
@@ -705,6 +761,14 @@ public final class Evaluator {
                 }
             }
             return outcome;
+        }
+
+        private Outcome attemptWithoutWaiting(Operation operation) {
+            try {
+                return deferral.withoutWaiting(() -> attempt(operation));
+            } catch (RowReader.NotCached cold) {
+                return DEFERRED;
+            }
         }
 
         private Outcome attempt(Operation operation) {

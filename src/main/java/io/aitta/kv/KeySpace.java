@@ -64,6 +64,10 @@ public final class KeySpace {
     private boolean mayHoldCollections;
     private boolean isReadOnly;
     private boolean ignoresExpiry;
+    private boolean isTrial;
+
+    /** Whether the current operation has left out optional work, because its rows are not in memory. */
+    private boolean hasYielded;
 
     /** The state of {@link Follower} before the first of the {@link #changes}. */
     private Optional<Following> followingAtStart = Optional.empty();
@@ -486,7 +490,21 @@ public final class KeySpace {
 
     /** Whether an operation that may stop at any point, such as the removal of expired keys, should stop now. */
     boolean shouldYield() {
-        return !rows.hasHeadroom() || rows.isExhausted();
+        return hasYielded || !rows.hasHeadroom() || rows.isExhausted();
+    }
+
+    /** Makes {@link #shouldYield} true for the rest of the current operation. */
+    void yieldNow() {
+        hasYielded = true;
+    }
+
+    /** Whether the operation runs only as a {@link Trial}. It must then not use resources that real operations share. */
+    public boolean isTrial() {
+        return isTrial;
+    }
+
+    void markAsTrial() {
+        isTrial = true;
     }
 
     private Change.Builder change(Change.Kind kind, ByteString key) {
@@ -595,6 +613,7 @@ public final class KeySpace {
 
     /** Begins an operation, which must end with {@link #commit} or {@link #rollBack}. */
     void begin(int maxBytes) {
+        hasYielded = false;
         publishedAtBegin = published.size();
         rows.savepoint(maxBytes);
         changesAtBegin = changes.size();

@@ -133,9 +133,17 @@ record OperationType(
         int lookedAt = 0;
         int removed = 0;
         for (var entry : keys.dueEntries(limit)) {
-            int fields = keys.deleteDueFields(entry, limit - lookedAt);
-            removed += fields == 0 && keys.deleteDue(entry) ? 1 : 0;
-            lookedAt += Math.max(1, fields);
+            try {
+                int fields = keys.deleteDueFields(entry, limit - lookedAt);
+                removed += fields == 0 && keys.deleteDue(entry) ? 1 : 0;
+                lookedAt += Math.max(1, fields);
+            } catch (RowReader.NotCached cold) {
+                if (lookedAt == 0) {
+                    throw cold;
+                }
+                // The removal of a key reads all its rows before it writes any, so the earlier removals can stay.
+                keys.yieldNow();
+            }
             if (lookedAt == limit || keys.shouldYield()) {
                 break;
             }

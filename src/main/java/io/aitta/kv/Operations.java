@@ -133,10 +133,17 @@ public final class Operations {
         return Outcome.KindCase.forNumber(WireFormat.getTagFieldNumber(tag));
     }
 
-    /** Whether a serialized {@code Outcome} is a rejection, of its operation or of the whole batch. */
+    /** Whether a serialized {@code Outcome} is a rejection, of its operation or of the whole batch, or a {@link Deferral}. */
     public static boolean isRejection(byte[] outcome) {
         var kind = kindOf(outcome);
-        return kind == Outcome.KindCase.REJECTED || kind == Outcome.KindCase.BATCH_REJECTED;
+        return kind == Outcome.KindCase.REJECTED
+                || kind == Outcome.KindCase.BATCH_REJECTED
+                || kind == Outcome.KindCase.DEFERRED;
+    }
+
+    /** Whether an encoded operation is a {@link #removeExpired removal of expired keys}. */
+    public static boolean removesExpired(byte[] encoded) {
+        return encoded.length > 0 && WireFormat.getTagFieldNumber(encoded[0]) == Operation.REMOVE_EXPIRED_FIELD_NUMBER;
     }
 
     /** What an encoded operation polls for; empty if it is no poll. */

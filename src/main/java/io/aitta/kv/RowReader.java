@@ -46,5 +46,19 @@ public interface RowReader {
         public Failure(String message, Throwable cause) {
             super(message, cause);
         }
+
+        /** Without a stack trace. */
+        private Failure(String message) {
+            super(message, null, false, false);
+        }
+    }
+
+    /** A row is only on the disk, and this thread has asked not to wait for it. The work can be repeated later. */
+    final class NotCached extends Failure {
+        private static final long serialVersionUID = 1L;
+
+        public NotCached() {
+            super("a row is not in memory");
+        }
     }
 }

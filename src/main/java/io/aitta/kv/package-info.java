@@ -31,6 +31,7 @@
  *       {@code WorkMemory}.
  *   <li>The keys, the check and the function of a gRPC write: {@code KeyWrites}; of every kind of operation,
  *       {@code OperationType}.
+ *   <li>Whether an operation waits for the disk: {@code Deferral}; which rows are loaded for it, {@code Trials}.
  *   <li>Which rows a log entry writes: {@code RowLayout}.
  *   <li>The time of an operation: {@code LogClock}.
  *   <li>Whether a key that Redis's WATCH found missing has existed since: {@code RemovalHistory}.

@@ -83,6 +83,7 @@ public final class Limits {
     /** What the script may hold before it claims more. */
     private long grantedBytes = STEP_BYTES;
 
+    private boolean mayClaim = true;
     private boolean hasClaim;
     private volatile RuntimeException abortCause;
 
@@ -108,6 +109,10 @@ public final class Limits {
     void allowRequestsOf(int bytes) {
         memoryBytes = Math.max(MEMORY_BYTES, 2L * bytes);
         bufferBytes = Math.max(BUFFER_BYTES, bytes / 2);
+    }
+
+    void allowSharedMemory(boolean isAllowed) {
+        mayClaim = isAllowed;
     }
 
     synchronized void start(long nanos) {
@@ -227,7 +232,7 @@ public final class Limits {
 
     /** Returns false if the script is aborted, now or earlier. */
     private boolean mayHold(long luaBytes, long heapBytes) {
-        if (luaBytes > memoryBytes) {
+        if (luaBytes > memoryBytes || !mayClaim && luaBytes + heapBytes > grantedBytes) {
             abort(outOfMemory());
         } else if (luaBytes + heapBytes > grantedBytes) {
             grantedBytes = luaBytes + heapBytes + STEP_BYTES;

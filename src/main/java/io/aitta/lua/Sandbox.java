@@ -122,6 +122,11 @@ public final class Sandbox implements AutoCloseable {
         limits.allowRequestsOf(bytes);
     }
 
+    /** If false, the next scripts are aborted when they have grown by 1 MiB, so that they cannot abort other scripts. */
+    public void allowSharedMemory(boolean isAllowed) {
+        limits.allowSharedMemory(isAllowed);
+    }
+
     /** The duration of the last {@link #run}. */
     public long elapsedNanos() {
         return elapsedNanos;

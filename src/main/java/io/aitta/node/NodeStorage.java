@@ -12,6 +12,7 @@ import io.aitta.config.Settings;
 import io.aitta.lua.LuaLibrary;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.orchestrator.ClusterFile;
+import io.aitta.partition.replica.ColdReads;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaHost;
 import io.aitta.partition.replica.ReplicaSettings;
@@ -190,6 +191,7 @@ final class NodeStorage implements AutoCloseable {
                 sizes.rowCacheBytes(),
                 settings.executionTime(),
                 replicas.corruption());
+        replicas.setColdReads(new ColdReads(store.diskLatency(), sizes.ioThreads()));
     }
 
     private Config journalConfig(Path directory) {

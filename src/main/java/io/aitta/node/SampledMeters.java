@@ -80,6 +80,7 @@ final class SampledMeters {
                 .description("Approximate size of a table's replicas in this node's store")
                 .register(registry);
         ofStore();
+        ofColdReads();
         gauge("aitta.journal.size.bytes", "Size of the journal on disk", sample -> sample.journalBytes);
         gauge(
                 "aitta.disk.size.bytes",
@@ -141,6 +142,20 @@ final class SampledMeters {
                 "aitta.store.compaction.written.bytes",
                 "Data written by compactions",
                 sample -> sample.store.compactionWriteBytes());
+    }
+
+    /** These are cheap, so they are read at each scrape. */
+    private void ofColdReads() {
+        var cold = sources.replicas.coldReads();
+        gauge(
+                "aitta.store.disk.slow",
+                "1 while requests that miss the caches are set aside, because reads wait for the disk",
+                sample -> cold.isDiskSlow() ? 1 : 0);
+        counter("aitta.store.cold.loads", "Times that requests were set aside", sample -> cold.loads());
+        var threads = cold.threads();
+        gauge("aitta.store.io.running", "I/O threads that are working", sample -> threads.running());
+        gauge("aitta.store.io.limit", "The most disk reads in flight", sample -> threads.limit());
+        gauge("aitta.store.io.waiting", "Reads that wait for an I/O thread", sample -> threads.waiting());
     }
 
     private void gauge(String name, String description, ToDoubleFunction<SampledMeters> value) {

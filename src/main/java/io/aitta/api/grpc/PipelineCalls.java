@@ -95,7 +95,12 @@ final class PipelineCalls {
             try {
                 begin(
                         opened.request(),
-                        new Call(now + nanos(opened.request()), opened.call().context, Reservation.NONE, rights.name()),
+                        new Call(
+                                now + nanos(opened.request()),
+                                opened.call().context,
+                                Reservation.NONE,
+                                rights.name(),
+                                System.identityHashCode(account)),
                         opened.call(),
                         rights,
                         account);

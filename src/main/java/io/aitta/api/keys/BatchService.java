@@ -93,7 +93,7 @@ public record BatchService(
                             RequestValidator.stamp(request.getHeader(), i))));
         }
         return partitions
-                .writeAll(writes, checks.acknowledgement(request.getHeader()), call.deadlineNanos())
+                .writeAll(call.inOrder(writes), checks.acknowledgement(request.getHeader()), call.deadlineNanos())
                 .thenApply(done -> {
                     var response = MultiSetResponse.newBuilder()
                             .setHeader(routing.now().header(RoutingTable.positions(done)));
@@ -114,7 +114,7 @@ public record BatchService(
             writes.add(table.write(key, Operations.delete(key, RequestValidator.stamp(request.getHeader(), i))));
         }
         return partitions
-                .writeAll(writes, checks.acknowledgement(request.getHeader()), call.deadlineNanos())
+                .writeAll(call.inOrder(writes), checks.acknowledgement(request.getHeader()), call.deadlineNanos())
                 .thenApply(done -> {
                     var response = MultiDeleteResponse.newBuilder()
                             .setHeader(routing.now().header(RoutingTable.positions(done)));

@@ -46,8 +46,8 @@ public sealed interface PartitionRequest<R extends Message> {
         public CompletionStage<R> send(PartitionAccess partitions, Call call) {
             call.context().setWrite(target.partition(), content);
             var response = new CompletableFuture<PartitionAccess.Response>();
-            partitions.write(
-                    List.of(target.write(content)), acknowledgement, call.deadlineNanos(), false, response::complete);
+            var write = target.write(content).from(call.connection());
+            partitions.write(List.of(write), acknowledgement, call.deadlineNanos(), false, response::complete);
             return response.thenApply(done -> response(done.partition(), done.reply(), call));
         }
 

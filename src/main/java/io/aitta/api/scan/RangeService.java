@@ -88,7 +88,7 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
         // One stamp for all, so that a child recognizes the retry of what its parent has done.
         var writes = table.writeAll(span.slots(), Operations.deleteRange(span, RequestValidator.stamp(header, 0)));
         return partitions
-                .writeAll(writes, acknowledgement, call.deadlineNanos())
+                .writeAll(call.inOrder(writes), acknowledgement, call.deadlineNanos())
                 .thenApply(done -> {
                     checkRemoved(done, table, call);
                     return routing.now().header(RoutingTable.positions(done));

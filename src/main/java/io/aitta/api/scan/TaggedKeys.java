@@ -103,7 +103,7 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
                                 reader.table().write(row.key(), Operations.delete(row.key(), unchanged, false, null)));
                     }
                     return partitions
-                            .writeAll(writes, acknowledgement, call.deadlineNanos())
+                            .writeAll(call.inOrder(writes), acknowledgement, call.deadlineNanos())
                             .thenAccept(removal::take);
                 })
                 .handle((done, failure) -> {

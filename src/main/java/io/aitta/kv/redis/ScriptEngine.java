@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.RowReader;
 import io.aitta.lua.Limits;
 import io.aitta.lua.LuaFunction;
 import io.aitta.lua.LuaStack;
@@ -43,6 +44,13 @@ final class ScriptEngine {
     private KeySpace keys;
     private LuaReplies replies;
 
+    /**
+     * Set when a command of the running script has missed the caches; otherwise null. The script gets an ordinary error,
+     * because an aborted sandbox cannot be reused, and a new one costs more than the disk read. Whatever the script then
+     * does is discarded.
+     */
+    private RowReader.NotCached miss;
+
     /** An error in the script is its reply, and keeps its earlier writes. An exception aborts the operation. */
     static RedisReply run(ScriptCall call, KeySpace keys) {
         long limitNanos = keys.beginScript();
@@ -51,14 +59,28 @@ final class ScriptEngine {
         engine.keys = keys;
         engine.replies = new LuaReplies(keys, call.maxBytes());
         engine.sandbox.allowRequestsOf(call.maxBytes());
+        engine.sandbox.allowSharedMemory(!keys.isTrial());
         try {
-            return engine.sandbox.run(limitNanos, engine::evaluate);
+            return engine.runUnlessMiss(limitNanos);
         } catch (Limits.TimedOut timedOut) {
             throw keys.timeLimitExceeded();
         } finally {
             keys.countScriptTime(engine.sandbox.elapsedNanos());
             engine.release();
         }
+    }
+
+    private RedisReply runUnlessMiss(long limitNanos) {
+        RedisReply reply;
+        try {
+            reply = sandbox.run(limitNanos, this::evaluate);
+        } catch (RuntimeException aborted) {
+            throw miss == null ? aborted : miss;
+        }
+        if (miss != null) {
+            throw miss;
+        }
+        return reply;
     }
 
     static void compile(Script script, long limitNanos) {
@@ -89,6 +111,8 @@ final class ScriptEngine {
     private void release() {
         call = null;
         keys = null;
+        miss = null;
+        sandbox.allowSharedMemory(true);
         if (!sandbox.isReusable() || !offerIdle(this)) {
             sandbox.close();
         }
@@ -125,9 +149,17 @@ final class ScriptEngine {
     }
 
     private int command(LuaStack stack, boolean raisesErrors) {
+        if (miss != null) {
+            // The script has caught the error.
+            throw miss;
+        }
         RedisReply reply;
         try {
             reply = call.execute(commandOn(stack), keys, stack::checkLimits);
+        } catch (RowReader.NotCached cold) {
+            miss = cold;
+            stack.resize(0);
+            return raise(stack, cold.getMessage());
         } catch (RedisException rejected) {
             reply = DataCommands.replyUnlessLimit(rejected);
         }

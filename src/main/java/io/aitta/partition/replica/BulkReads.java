@@ -89,7 +89,7 @@ public final class BulkReads {
         } else if (changes.longPoll() && applied.get().getAppliedIndex() <= changes.after()) {
             longPoll(replica, changes, (deadlineNanos - replica.nowNanos()) / 2, then);
         } else {
-            execute(replica, () -> Optional.of(changes(replica, changes, applied.get())), then);
+            execute(executor, replica, () -> Optional.of(changes(replica, changes, applied.get())), then);
         }
         return true;
     }
@@ -98,10 +98,20 @@ public final class BulkReads {
         return replicas.get(replica.id()) == replica;
     }
 
-    private void execute(LocalReplica replica, Supplier<Optional<BulkReply>> read, Consumer<Optional<BulkReply>> then) {
+    /** A scan that waits for the disk counts towards the node's disk reads, and leaves the bulk threads to others. */
+    private Executor executorForRows() {
+        var coldReads = replicas.coldReads();
+        return coldReads.isDiskSlow() ? coldReads.executor(IoThreads.Priority.BACKGROUND) : executor;
+    }
+
+    private void execute(
+            Executor threads,
+            LocalReplica replica,
+            Supplier<Optional<BulkReply>> read,
+            Consumer<Optional<BulkReply>> then) {
         try {
             // The data of a replica that has stopped may have been removed during the read.
-            executor.execute(() -> then.accept(attempt(replica, read).filter(reply -> isRunning(replica))));
+            threads.execute(() -> then.accept(attempt(replica, read).filter(reply -> isRunning(replica))));
         } catch (RejectedExecutionException stopped) {
             then.accept(Optional.of(new Rejection(ErrorReason.STOPPING, "node " + replica.node() + " is stopping")));
         }
@@ -135,7 +145,7 @@ public final class BulkReads {
             Supplier<Optional<BulkReply>> read = () -> query instanceof ScanQuery scan
                     ? scan(replica, scan, level, yours.snapshot())
                     : count(replica, (Query.Count) query, level);
-            execute(replica, read, reply -> {
+            execute(executorForRows(), replica, read, reply -> {
                 // Before the response, because the next request may come immediately.
                 giveBack(yours.snapshot(), query, reply.orElse(null));
                 then.accept(reply);
@@ -246,7 +256,7 @@ public final class BulkReads {
                 : Optional.empty();
         woken.completeOnTimeout(null, nanos, TimeUnit.NANOSECONDS).thenRun(() -> {
             replica.progressListeners().remove(listener);
-            execute(replica, read, then);
+            execute(executor, replica, read, then);
         });
     }
 

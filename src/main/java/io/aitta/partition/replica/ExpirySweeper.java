@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.Operations;
+import io.aitta.kv.RowReader;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
@@ -11,6 +12,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -35,6 +37,10 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private record Responded(LocalReplica replica, long beganMillis, WriteReply response) implements Command {}
 
+    /** @param nextMillis null if the search has failed */
+    private record Searched(LocalReplica replica, long dueMillis, Long nextMillis, Throwable failure)
+            implements Command {}
+
     private static final int PARTITIONS_AT_ONCE = 4;
     private static final Duration WRITE_LIMIT = Duration.ofSeconds(10);
 
@@ -49,6 +55,9 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     // No replica needs another check until LocalReplicas.changes() differs from the first, or the time reaches the second.
     private long checkedChanges = -1;
     private long earliestExpiryMillis;
+
+    /** Replicas whose expiry index an I/O thread is searching. */
+    private final Set<LocalReplica> searching = new HashSet<>();
 
     public static Behavior<Command> create(
             LocalReplicas replicas, PartitionAccess partitions, SweeperSettings settings) {
@@ -74,6 +83,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         return newReceiveBuilder()
                 .onMessage(Look.class, look -> onCheck())
                 .onMessage(Responded.class, this::onResponded)
+                .onMessage(Searched.class, this::onSearched)
                 .build();
     }
 
@@ -93,21 +103,48 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     /** Queues a replica that has keys which expired at this time or earlier. */
     private void check(LocalReplica replica, long dueMillis) {
+        if (searching.contains(replica)) {
+            return;
+        }
+        var coldReads = replicas.coldReads();
         try {
-            long next = nextExpiryMillis(replica);
-            earliestExpiryMillis = Math.min(earliestExpiryMillis, next);
-            replica.expiryLagMillis = Math.max(0, partitions.nowMillis() - next);
-            if (next <= dueMillis && !inFlight.contains(replica)) {
-                waiting.add(replica);
-            }
+            queueIfDue(replica, coldReads.withoutWaiting(() -> nextExpiryMillis(replica)), dueMillis);
+        } catch (RowReader.NotCached cold) {
+            searching.add(replica);
+            var search = CompletableFuture.supplyAsync(
+                    () -> nextExpiryMillis(replica), coldReads.executor(IoThreads.Priority.BACKGROUND));
+            getContext().pipeToSelf(search, (next, failure) -> new Searched(replica, dueMillis, next, failure));
         } catch (StoreException failure) {
-            earliestExpiryMillis = 0;
-            // The exception is expected if the replica was removed during the check.
-            if (replicas.get(replica.id()) == replica) {
-                getContext()
-                        .getLog()
-                        .warn("Expired keys of {} were not removed: {}", replica.id(), failure.getMessage());
-            }
+            warnUnlessRemoved(replica, failure);
+        }
+    }
+
+    private Behavior<Command> onSearched(Searched searched) {
+        searching.remove(searched.replica());
+        // The checks have skipped the replica during the search, so the next one must not be left out.
+        checkedChanges = -1;
+        if (searched.failure() == null) {
+            queueIfDue(searched.replica(), searched.nextMillis(), searched.dueMillis());
+            beginNext();
+        } else {
+            warnUnlessRemoved(searched.replica(), searched.failure());
+        }
+        return this;
+    }
+
+    private void queueIfDue(LocalReplica replica, long nextMillis, long dueMillis) {
+        earliestExpiryMillis = Math.min(earliestExpiryMillis, nextMillis);
+        replica.expiryLagMillis = Math.max(0, partitions.nowMillis() - nextMillis);
+        if (nextMillis <= dueMillis && !inFlight.contains(replica)) {
+            waiting.add(replica);
+        }
+    }
+
+    /** A failure is expected if the replica was removed during the check. */
+    private void warnUnlessRemoved(LocalReplica replica, Throwable failure) {
+        earliestExpiryMillis = 0;
+        if (replicas.get(replica.id()) == replica) {
+            getContext().getLog().warn("Expired keys of {} were not removed: {}", replica.id(), failure.getMessage());
         }
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.Deferral;
 import io.aitta.kv.Operations;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.WriteStages;
@@ -78,7 +79,7 @@ final class InFlightWrites {
      * Records that the proposed writes are in the log at {@code index}. If none were proposed, the entry there has no
      * data.
      *
-     * @return the number of proposed operations
+     * @return the number of proposed operations that were not deferred
      */
     int accepted(LogIndex index, Term term) {
         var writes = proposed;
@@ -86,7 +87,9 @@ final class InFlightWrites {
         var awaitingCommit = new ArrayList<Evaluated>(writes.size());
         int operations = 0;
         for (var write : writes) {
-            operations += write.outcomes().size();
+            for (byte[] outcome : write.outcomes()) {
+                operations += Deferral.isDeferred(outcome) ? 0 : 1;
+            }
             // A FAST write that is rejected waits for the commit, so that the client sees the rejection.
             if (write.write().fast() && write.outcomes().stream().noneMatch(Operations::isRejection)) {
                 write.respond(index.value(), null);

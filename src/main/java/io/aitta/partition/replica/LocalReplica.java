@@ -7,7 +7,9 @@ import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
 import io.aitta.kv.RemovalHistory;
+import io.aitta.kv.RowReader;
 import io.aitta.kv.SlotRanges;
+import io.aitta.kv.Trials;
 import io.aitta.kv.WorkMemory;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
@@ -304,6 +306,15 @@ public final class LocalReplica {
         return node.pacer();
     }
 
+    ColdReads coldReads() {
+        return node.coldReads();
+    }
+
+    /** Makes the trials that find the rows of requests, as of now. */
+    Trials trials() {
+        return new Trials(store.applyState(), nowMillis(), clock::nanos);
+    }
+
     int clusterVersion() {
         return node.clusterVersion;
     }
@@ -389,9 +400,11 @@ public final class LocalReplica {
      * running its commands. The read then waits in the replica's queue, so slow reads cannot use up the threads.
      *
      * @param acceptsPart whether to read as {@link #readFirst} does
+     * @throws RowReader.NotCached if the read would wait for the disk. The replica's actor has its rows loaded
      */
     public Optional<Reading> readUnlessBusy(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
-        return readOnThisThread(gets, level, acceptsPart)
+        return coldReads()
+                .withoutWaiting(() -> readOnThisThread(gets, level, acceptsPart))
                 .filter(reading -> acceptsPart || reading.outcomes().size() == gets.size());
     }
 
@@ -433,9 +446,17 @@ public final class LocalReplica {
         var outcomes = new ArrayList<GetOutcome>();
         long bytes = 0;
         do {
-            var outcome = readApplied(List.of(gets.get(outcomes.size())), permission)
-                    .outcomes()
-                    .get(0);
+            GetOutcome outcome;
+            try {
+                outcome = readApplied(List.of(gets.get(outcomes.size())), permission)
+                        .outcomes()
+                        .get(0);
+            } catch (RowReader.NotCached cold) {
+                if (outcomes.isEmpty()) {
+                    throw cold;
+                }
+                break;
+            }
             outcomes.add(outcome);
             bytes += outcome.getSerializedSize();
         } while (outcomes.size() < gets.size() && bytes < SizeLimits.FIELDS_READ && nowNanos() - begun < TURN_NANOS);

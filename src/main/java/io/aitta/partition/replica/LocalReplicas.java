@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import com.google.common.collect.EvictingQueue;
 import com.google.common.collect.Queues;
+import io.aitta.common.Feature;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
@@ -14,6 +15,7 @@ import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.RetentionReport;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.Corruption;
+import io.aitta.storage.rocksdb.DiskLatency;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Queue;
@@ -82,6 +84,9 @@ public final class LocalReplicas {
 
     volatile PublicationHandler publications = PublicationHandler.NONE;
 
+    /** Sets nothing aside until the node has a store. */
+    private volatile ColdReads coldReads = new ColdReads(new DiskLatency(), 1);
+
     /** 0 until the node has a topology. */
     volatile int clusterVersion;
 
@@ -120,6 +125,20 @@ public final class LocalReplicas {
     /** Must be called before the first replica starts. */
     public void handlePublicationsWith(PublicationHandler handler) {
         publications = handler;
+    }
+
+    /** Must be called before the first request. */
+    public void setColdReads(ColdReads ofStore) {
+        coldReads = ofStore;
+    }
+
+    public ColdReads coldReads() {
+        return coldReads;
+    }
+
+    /** Whether this node knows that the cluster may use a feature. */
+    public boolean isEnabled(Feature feature) {
+        return feature.isEnabledAt(clusterVersion);
     }
 
     /** The heap budget of this node. */

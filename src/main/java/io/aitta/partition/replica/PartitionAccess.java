@@ -147,8 +147,18 @@ public interface PartitionAccess {
      * @param isDivisible whether each partition that owns some of the slots gets the operation. Otherwise it is rejected with
      *     CROSS_SLOT if there are several
      * @param operation a serialized {@code aitta.record.v1.Operation}; the caller has checked its size, and must not change it
+     * @param connection any number. A write that waits for the disk holds up only the later writes with the same number
      */
-    record Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation) {
+    record Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation, int connection) {
+        /** A write of the node itself. These have the connection 0. */
+        public Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation) {
+            this(partition, slots, isDivisible, operation, 0);
+        }
+
+        public Write from(int otherConnection) {
+            return new Write(partition, slots, isDivisible, operation, otherConnection);
+        }
+
         /** @param slot that of the operation's keys; negative if they have several */
         public static Write toKeys(PartitionId partition, int slot, byte[] operation) {
             return new Write(partition, slot < 0 ? SlotRange.ALL : new SlotRange(slot, slot), false, operation);
@@ -211,13 +221,14 @@ public interface PartitionAccess {
     }
 
     /**
-     * Applies writes to one table, each by itself and at most once. The writes to a slot take effect in the order of the
-     * calls, across failovers, primary transfers and splits. They are sent again until their deadline if necessary.
+     * Applies writes to one table, each by itself and at most once. The writes of a {@link Write#connection} to a slot take
+     * effect in the order of the calls, across failovers, primary transfers and splits. They are sent again until their
+     * deadline if necessary.
      *
      * @param deadlineNanos on the clock of {@link System#nanoTime()}; the responses come shortly after it at the latest
      * @param isPatient for a caller that has no other writes to these partitions in progress, and no other node to try. Its
      *     writes also wait while this node reaches no majority, and take turns with those of later calls. After each
-     *     turn, those that are left have the whole time until the deadline again
+     *     turn, those that are left have the whole time until the deadline again. The call is a connection of its own
      * @param observer called in any order, by any thread, also before this method returns; must not block
      */
     void write(

@@ -6,6 +6,7 @@ import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Deferral;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.Operations;
 import io.aitta.kv.TimeLimit;
@@ -68,6 +69,7 @@ class Proposer {
     private record Poll(NodeId node, Replica.Write write) {}
 
     private final LocalReplica local;
+    private final ColdWrites coldWrites;
     private final long batchBytes;
     private final TimeLimit timeLimit;
     private final HeapPool.Charge uncommitted;
@@ -82,6 +84,7 @@ class Proposer {
 
     Proposer(LocalReplica local, ReplicaLimits limits) {
         this.local = local;
+        this.coldWrites = new ColdWrites(local);
         this.batchBytes = limits.batchBytes();
         this.timeLimit = new TimeLimit(limits.executionTime().toNanos(), local::nowNanos);
         this.uncommitted = local.heap.pool(HeapShare.UNCOMMITTED).newCharge();
@@ -113,7 +116,8 @@ class Proposer {
         if (batches.isEmpty() && !evaluator.hasNews()) {
             return new Proposal(null, List.of(), List.of(), 0);
         }
-        var requests = Lists.transform(batches, write -> new Evaluator.Request(write.stamp(), write.operations()));
+        var requests = Lists.transform(
+                batches, write -> new Evaluator.Request(write.stamp(), write.operations(), write.tags()));
         var result = evaluator.evaluateAtMicros(requests, local.nowMicros(), batchBytes, mostOperations);
         result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
 
@@ -122,7 +126,12 @@ class Proposer {
         for (var outcomes : result.responses()) {
             var write = batches.get(evaluated.size());
             evaluated.add(new Evaluated(write, write.sinceNanos(), outcomes));
-            operations.addAll(write.operations().subList(0, outcomes.size()));
+            for (int i = 0; i < outcomes.size(); i++) {
+                if (!Deferral.isDeferred(outcomes.get(i))) {
+                    operations.add(write.operations().get(i));
+                }
+            }
+            coldWrites.loadDeferred(write, outcomes);
         }
         if (result.isStarved()) {
             batches.remove(evaluated.size()).reject(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);
@@ -225,6 +234,7 @@ class Proposer {
             evaluator = new Evaluator(store.rows(), store.applyState(), timeLimit)
                     .onNode(status.primary().orElseThrow().value())
                     .sharing(local.writeMemory)
+                    .deferring(coldWrites)
                     .recordingRemovalsIn(local.removals)
                     .chargedTo(local.heap)
                     .countingSubscribers(local::subscribersOf)

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.RowReader;
 import io.aitta.kv.WorkMemory;
 import io.aitta.kv.WrongPartition;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
@@ -13,8 +14,11 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.PriorityQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * A bounded queue of reads waiting for a replica. A read waits until {@link LocalReplica} can serve it, it can be
@@ -35,6 +39,9 @@ final class ReadQueue {
     /** Session reads waiting for this replica to apply more of the log. */
     private final PriorityQueue<Replica.Read> sessions =
             new PriorityQueue<>(Comparator.comparingLong(ReadQueue::sessionIndex));
+
+    /** The number of reads that are with the I/O threads. */
+    private final AtomicInteger loading = new AtomicInteger();
 
     ReadQueue(LocalReplica local, ReplicaContext context) {
         this.local = local;
@@ -155,13 +162,48 @@ final class ReadQueue {
      * @return whether the read was served, started or rejected
      */
     private boolean respond(Replica.Read read, ReadLevel level) {
+        if (!(read.query() instanceof Query.Keys keys)) {
+            return rejectingFailures(read, () -> local.stalls.watch(() -> startBulk(read, level)));
+        }
         try {
-            if (!(read.query() instanceof Query.Keys keys)) {
-                return local.stalls.watch(() -> startBulk(read, level));
+            Supplier<Optional<LocalReplica.Reading>> fromCaches =
+                    () -> local.coldReads().withoutWaiting(() -> local.readFirst(keys.gets(), level));
+            return rejectingFailures(read, () -> sendIfPresent(read, local.stalls.watch(fromCaches)));
+        } catch (RowReader.NotCached cold) {
+            setAside(read, keys, level);
+            return true;
+        }
+    }
+
+    /** Has the I/O threads load the rows of a read. The last of them serves it, and may wait for rows that were missed. */
+    private void setAside(Replica.Read read, Query.Keys keys, ReadLevel level) {
+        if (loading.get() >= limits.queuedReads()) {
+            read.reject(
+                    ErrorReason.OVERLOADED,
+                    "partition " + local.id() + " has " + limits.queuedReads() + " reads waiting for the disk");
+            return;
+        }
+        loading.incrementAndGet();
+        var trials = local.trials().ofReads(keys.gets());
+        local.coldReads().load(local, trials, IoThreads.Priority.REQUEST, read.deadlineNanos(), () -> {
+            loading.decrementAndGet();
+            if (read.isLate(local.nowNanos())) {
+                read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed while the read waited for the disk");
+            } else if (!rejectingFailures(read, () -> sendIfPresent(read, local.readFirst(keys.gets(), level)))) {
+                requeue(read);
             }
-            var found = local.stalls.watch(() -> local.readFirst(keys.gets(), level));
-            found.ifPresent(values -> send(read, values));
-            return found.isPresent();
+        });
+    }
+
+    private static boolean sendIfPresent(Replica.Read read, Optional<LocalReplica.Reading> found) {
+        found.ifPresent(values -> send(read, values));
+        return found.isPresent();
+    }
+
+    /** Returns the result of {@code serve}, or true if that has failed and the read was rejected. Thread-safe. */
+    private boolean rejectingFailures(Replica.Read read, BooleanSupplier serve) {
+        try {
+            return serve.getAsBoolean();
         } catch (WrongPartition wrong) {
             read.reject(ErrorReason.WRONG_PARTITION, wrong.getMessage());
             return true;

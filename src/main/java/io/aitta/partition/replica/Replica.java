@@ -93,6 +93,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      *
      * @param stamp see {@link io.aitta.kv.Evaluator.Request}; may be null
      * @param fast whether the response is sent as soon as the operations are in the log, unless one is rejected
+     * @param tags see {@link io.aitta.kv.Evaluator.Request}
      */
     public record Write(
             long correlation,
@@ -102,8 +103,22 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             long deadlineNanos,
             Requester replyTo,
             int hops,
-            List<byte[]> operations)
+            List<byte[]> operations,
+            List<Integer> tags)
             implements Request {
+        /** A batch whose operations are never deferred. */
+        public Write(
+                long correlation,
+                SessionStamp stamp,
+                boolean fast,
+                long sinceNanos,
+                long deadlineNanos,
+                Requester replyTo,
+                int hops,
+                List<byte[]> operations) {
+            this(correlation, stamp, fast, sinceNanos, deadlineNanos, replyTo, hops, operations, List.of());
+        }
+
         int count() {
             return operations.size();
         }
@@ -118,7 +133,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
         @Override
         public void forward(ReplicaRefs.Ref to) {
-            to.tell(new Write(correlation, stamp, fast, sinceNanos, deadlineNanos, replyTo, hops + 1, operations));
+            to.tell(new Write(correlation, stamp, fast, sinceNanos, deadlineNanos, replyTo, hops + 1, operations, tags));
         }
     }
 
@@ -197,6 +212,15 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * @param freshIndex everything that was committed before the read began is at or below this index; 0 if not known
      */
     public record ReadResult(long correlation, long freshIndex, BulkReply reply) implements ReadResponse {}
+
+    /** The rows of a connection's deferred operations have been loaded. It may arrive before their {@link Written}. */
+    public record Loaded(PartitionId partition, int connection) implements Response {
+        /** It completes no request. */
+        @Override
+        public long correlation() {
+            return 0;
+        }
+    }
 
     /** @param response a rejection, or an unknown outcome of a write */
     public record Settled(long correlation, WriteReply response) implements Response {}

@@ -16,6 +16,7 @@ public record ReplicaSettings(
         long blockCacheBytes,
         long writeBufferBytes,
         long rowCacheBytes,
+        int ioThreads,
         Duration checkpointInterval) {
     private static final Duration MILLISECOND = Duration.ofMillis(1);
     private static final Duration MINUTE = Duration.ofMinutes(1);
@@ -53,6 +54,7 @@ public record ReplicaSettings(
                 store.string("row-cache").equals("auto")
                         ? machine.rowCacheBytes()
                         : store.longBytes("row-cache", 0, machine.heapBytes() / 2),
+                store.string("io-threads").equals("auto") ? machine.ioThreads() : store.integer("io-threads", 1, 4_096),
                 store.duration("checkpoint-interval", Duration.ofMillis(100), Duration.ofHours(1)));
     }
 

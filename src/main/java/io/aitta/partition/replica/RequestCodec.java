@@ -12,6 +12,7 @@ import io.aitta.proto.record.v1.PartitionName;
 import io.aitta.proto.record.v1.ReplicaRequest;
 import io.aitta.proto.record.v1.ReplicaRequest.Read;
 import io.aitta.proto.record.v1.ReplicaRequest.Write;
+import java.util.List;
 import java.util.Optional;
 
 /** The encoding of requests to replicas. Decoding throws {@link IllegalArgumentException} for an unknown kind. */
@@ -41,7 +42,7 @@ final class RequestCodec {
             return encoded.setRead(encode(read.query(), encode(read.level())));
         }
         var write = (Replica.Write) request;
-        var operations = Write.newBuilder().setFast(write.fast());
+        var operations = Write.newBuilder().setFast(write.fast()).addAllTags(write.tags());
         Optional.ofNullable(write.stamp()).ifPresent(operations::setStamp);
         write.operations().forEach(operation -> operations.addOperations(UnsafeByteOperations.unsafeWrap(operation)));
         return encoded.setWrite(operations);
@@ -66,7 +67,8 @@ final class RequestCodec {
                 deadline,
                 origin,
                 request.getHops(),
-                operations);
+                operations,
+                write.getTagsCount() == operations.size() ? List.copyOf(write.getTagsList()) : List.of());
     }
 
     private static Read.Builder encode(ReadLevel level) {

@@ -34,6 +34,10 @@ final class ResponseCodec {
                     .setIndex(values.index())
                     .setStrong(values.strong())
                     .addAllOutcomes(values.outcomes()));
+        } else if (response instanceof Replica.Loaded loaded) {
+            return encoded.setLoaded(ReplicaResponse.Loaded.newBuilder()
+                    .setPartition(RequestCodec.encode(loaded.partition()))
+                    .setConnection(loaded.connection()));
         } else if (response instanceof Replica.ReadResult result) {
             return encoded.setResult(encodeResult(result.reply())
                     .setCorrelation(result.correlation())
@@ -47,6 +51,10 @@ final class ResponseCodec {
         var result = response.getResult();
         return switch (response.getKindCase()) {
             case WRITTEN -> decode(response.getWritten());
+            case LOADED ->
+                new Replica.Loaded(
+                        RequestCodec.decode(response.getLoaded().getPartition()),
+                        response.getLoaded().getConnection());
             case SETTLED -> decode(response.getSettled());
             case VALUES ->
                 new Replica.ReadValues(

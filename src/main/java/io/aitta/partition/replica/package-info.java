@@ -25,6 +25,12 @@
  * leaves the old rows, and one after it leaves a store that is ahead of its binlog, which {@code RaftNode.start} accepts.
  * A transfer begins again if either node restarts, or if the primary changes.
  *
+ * <h2>Rows that are not in memory</h2>
+ *
+ * <p>Neither actor waits for a slow disk to serve a request ({@code ColdReads}). A read that misses the caches leaves its
+ * {@code ReadQueue} for the {@code IoThreads}, and the last of them serves it. A write that misses them is deferred, and
+ * waits in its lane while {@code ColdWrites} has its rows loaded. {@code RowLoad} finds and loads the rows of both.
+ *
  * <h2>Splits</h2>
  *
  * <p>A split begins with one epoch, which shrinks the parent and adds the child, once {@code MembershipAudit} has found

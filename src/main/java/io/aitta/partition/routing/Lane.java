@@ -3,6 +3,7 @@ package io.aitta.partition.routing;
 import com.google.common.collect.Lists;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Deferral;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.Response;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -11,7 +12,10 @@ import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -24,6 +28,9 @@ import java.util.function.Predicate;
  * <p>A batch has the next sequence number of the lane's session. If its outcome is unknown, it is sent again as it is, and
  * the primary returns the first outcomes. A later batch makes the primary reject it. The models are TigerBeetle's client
  * sessions and Oxia's batcher. The lock of its {@link TableLanes} guards it.
+ *
+ * <p>A write that would make the primary wait for the disk comes back {@linkplain Deferral deferred}. It then stays in the
+ * queue, with all later writes of its connection, until the primary has loaded their rows. Other connections pass it.
  */
 final class Lane {
     private static final int MAX_OPERATIONS = 4096;
@@ -39,6 +46,9 @@ final class Lane {
 
     /** Longer than the sender waits for the primary's own rejection, which is better than an unknown outcome. */
     private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    /** Deferred writes are sent again after this long, because the primary or its notice may have been lost. */
+    private static final long LOAD_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** Rejections after which a client had better try another node. */
     private static final Set<ErrorReason> OUTAGES =
@@ -57,6 +67,10 @@ final class Lane {
     private static final class Batch {
         final List<QueuedWrite> writes = new ArrayList<>();
         final List<byte[]> operations = new ArrayList<>();
+        final List<Integer> tags = new ArrayList<>();
+
+        /** The connections whose rows were loaded before the batch's outcomes have arrived. */
+        final Set<Integer> loaded = new HashSet<>();
 
         /** Why an attempt's outcome is unknown; null if none is. */
         String doubt;
@@ -77,6 +91,10 @@ final class Lane {
 
     private final TableLanes table;
     private final ArrayDeque<QueuedWrite> queue = new ArrayDeque<>();
+
+    /** The connections whose writes wait for the primary's disk, each with the time at which it stops waiting. */
+    private final Map<Integer, Long> loadingUntilNanos = new HashMap<>();
+
     private final LaneWaiters waiters;
 
     private State state = State.READY;
@@ -138,7 +156,8 @@ final class Lane {
                     operations.set(i, new byte[0]);
                 }
             }
-            var attempt = new Lanes.Attempt(partition, session, batch.isFast(), operations, attemptDeadline());
+            var attempt =
+                    new Lanes.Attempt(partition, session, batch.isFast(), operations, batch.tags, attemptDeadline());
             table.later(() -> table.node.sender.send(attempt, replies -> table.change(() -> take(replies))));
         }
     }
@@ -151,7 +170,15 @@ final class Lane {
         var next = new Batch();
         long now = table.node.clock.nanos();
         long bytes = 0;
-        for (QueuedWrite write; (write = queue.peek()) != null && mayJoin(write, next, bytes); queue.remove()) {
+        var loading = new ArrayList<QueuedWrite>(0);
+        for (QueuedWrite write; (write = queue.peek()) != null; queue.remove()) {
+            if (!loadingUntilNanos.isEmpty() && loadingUntilNanos.containsKey(write.connection())) {
+                loading.add(write);
+                continue;
+            }
+            if (!mayJoin(write, next, bytes)) {
+                break;
+            }
             expire(write, now);
             if (write.isNeeded()) {
                 if (write instanceof QueuedWait waiter) {
@@ -159,9 +186,11 @@ final class Lane {
                 }
                 next.writes.add(write);
                 next.operations.add(write.encode());
+                next.tags.add(Deferral.tag(write.connection(), write.mayBeDeferred()));
                 bytes += write.write.operation().length;
             }
         }
+        Lists.reverse(loading).forEach(queue::addFirst);
         if (next.writes.isEmpty()) {
             return null;
         }
@@ -279,14 +308,18 @@ final class Lane {
     private void takeOutcomes(List<WriteReply> replies) {
         obstacle = LATE;
         var writes = batch.writes;
+        var loaded = batch.loaded;
         var misrouted = new ArrayList<QueuedWrite>(0);
+        var deferred = new ArrayList<QueuedWrite>(0);
         for (int i = 0; i < replies.size(); i++) {
             var write = writes.get(i);
             var reply = replies.get(i);
             if (!write.isNeeded()) {
                 continue;
             }
-            if (write.write.slots() != null && reply instanceof WriteReply.Done done && done.isMisrouted()) {
+            if (reply instanceof WriteReply.Done done && Deferral.isDeferred(done.outcome())) {
+                deferred.add(write);
+            } else if (write.write.slots() != null && reply instanceof WriteReply.Done done && done.isMisrouted()) {
                 misrouted.add(write);
             } else if (write instanceof QueuedWait waiter) {
                 take(waiter, (WriteReply.Done) reply);
@@ -297,10 +330,37 @@ final class Lane {
         var rest = writes.subList(replies.size(), writes.size());
         releaseNewWaiters(rest);
         putBack(rest);
-        if (misrouted.isEmpty()) {
-            takeTurns(writes.get(replies.size() - 1).call);
-        } else {
+        var lastCall = writes.get(replies.size() - 1).call;
+        if (misrouted.isEmpty() && deferred.stream().noneMatch(write -> write.call == lastCall)) {
+            takeTurns(lastCall);
+        }
+        // Within a connection, the misrouted writes precede the deferred ones, and those precede the rest.
+        awaitRows(deferred, loaded);
+        if (!misrouted.isEmpty()) {
             redirect(misrouted);
+        }
+    }
+
+    /** @param loaded the connections that need not wait */
+    private void awaitRows(List<QueuedWrite> deferred, Set<Integer> loaded) {
+        for (var write : deferred) {
+            write.deferrals++;
+            if (!loaded.contains(write.connection())) {
+                loadingUntilNanos.put(write.connection(), table.node.clock.nanos() + LOAD_TIMEOUT_NANOS);
+            }
+        }
+        releaseNewWaiters(deferred);
+        putBack(deferred);
+    }
+
+    /** Takes the primary's notice. One that is late or repeated only makes writes be sent too early. */
+    void loaded(int connection) {
+        if (loadingUntilNanos.remove(connection) == null) {
+            if (batch != null) {
+                batch.loaded.add(connection);
+            }
+        } else if (state == State.READY) {
+            table.markReady(this);
         }
     }
 
@@ -369,6 +429,9 @@ final class Lane {
             giveUp(write -> isLate(write, before), "no response from partition " + partition + " before the deadline");
         }
         waiters.sweep(now);
+        if (loadingUntilNanos.values().removeIf(until -> until - now <= 0)) {
+            table.markReady(this);
+        }
         if (state == State.PAUSED) {
             state = State.READY;
             table.markReady(this);

@@ -26,9 +26,20 @@ final class Lanes {
      * One attempt to write a batch.
      *
      * @param stamp null for a poll
+     * @param tags see {@link io.aitta.kv.Evaluator.Request}
      */
     record Attempt(
-            PartitionId partition, SessionStamp stamp, boolean fast, List<byte[]> operations, long deadlineNanos) {}
+            PartitionId partition,
+            SessionStamp stamp,
+            boolean fast,
+            List<byte[]> operations,
+            List<Integer> tags,
+            long deadlineNanos) {
+        /** An attempt whose operations are never deferred. */
+        Attempt(PartitionId partition, SessionStamp stamp, boolean fast, List<byte[]> operations, long deadlineNanos) {
+            this(partition, stamp, fast, operations, List.of(), deadlineNanos);
+        }
+    }
 
     /** Sends an attempt to the primary. */
     @FunctionalInterface
@@ -101,6 +112,14 @@ final class Lanes {
                 table.change(() -> waiter.abandon(cancelDeadlineNanos, table));
             }
         };
+    }
+
+    /** Reports that a partition's primary has loaded the rows of a connection's deferred writes. */
+    void loaded(PartitionId partition, int connection) {
+        var table = tables.get(partition.sibling(0));
+        if (table != null) {
+            table.change(() -> table.lane(partition.partition()).loaded(connection));
+        }
     }
 
     private TableLanes tableOf(Write write) {

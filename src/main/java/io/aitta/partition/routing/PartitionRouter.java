@@ -1,8 +1,11 @@
 package io.aitta.partition.routing;
 
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
+import io.aitta.kv.Queries;
+import io.aitta.kv.RowReader;
 import io.aitta.kv.Selection;
 import io.aitta.kv.WorkMemory;
 import io.aitta.kv.WrongPartition;
@@ -79,6 +82,11 @@ public final class PartitionRouter implements PartitionAccess {
     private final Lanes lanes;
     private final Coalescer<PendingRequest.KeyRead> outgoingReads =
             new Coalescer<>(this::nowNanos, group -> sendRead(PendingRequest.KeyRead.merge(group)));
+
+    /** Reads of values that this node's replica may serve, once their rows are loaded. */
+    private final Coalescer<PendingRequest.KeyRead> coldReads =
+            new Coalescer<>(this::nowNanos, group -> sendToOwnReplica(PendingRequest.KeyRead.merge(group)));
+
     private final Map<Long, PendingRequest> waiting = new ConcurrentHashMap<>();
     private final AtomicLong lastCorrelation = new AtomicLong();
     /** Whether a sweep is to come that has not begun yet. The actor starts with one. */
@@ -188,7 +196,8 @@ public final class PartitionRouter implements PartitionAccess {
                         write.deadlineNanos,
                         responses,
                         0,
-                        attempt.operations())));
+                        attempt.operations(),
+                        replicas.isEnabled(Feature.DEFERRED_WRITES) ? attempt.tags() : List.of())));
     }
 
     @Override
@@ -238,6 +247,7 @@ public final class PartitionRouter implements PartitionAccess {
     private CompletionStage<GetReply> get(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos, boolean acceptsPart) {
         var local = replicas.get(partition);
+        boolean isCold = false;
         if (local != null && stall().filter(Stall::blocksThreads).isEmpty()) {
             try {
                 var reading = local.readUnlessBusy(gets, level, acceptsPart);
@@ -245,6 +255,8 @@ public final class PartitionRouter implements PartitionAccess {
                     return CompletableFuture.completedFuture(new GetReply.Found(
                             reading.get().outcomes(), reading.get().index()));
                 }
+            } catch (RowReader.NotCached cold) {
+                isCold = true;
             } catch (WrongPartition wrong) {
                 return CompletableFuture.completedFuture(
                         new Rejection(ErrorReason.WRONG_PARTITION, wrong.getMessage()));
@@ -257,8 +269,19 @@ public final class PartitionRouter implements PartitionAccess {
         }
         var read = new PendingRequest.KeyRead(partition, nowNanos(), deadlineNanos, gets, level);
         read.acceptsPart = acceptsPart;
-        outgoingReads.add(read);
+        if (!isCold) {
+            outgoingReads.add(read);
+        } else if (Queries.needsOnlyValue(gets.get(0))) {
+            coldReads.add(read);
+        } else {
+            // A command may need any number of rows, and the reads of one message wait for the rows of all.
+            sendToOwnReplica(read);
+        }
         return read.response;
+    }
+
+    private void sendToOwnReplica(PendingRequest.KeyRead read) {
+        sendRead(read, isWorking(self) ? Optional.of(self) : routeRead(read.partition, read.level));
     }
 
     private CompletionStage<BulkReply> bulkRead(
@@ -440,6 +463,8 @@ public final class PartitionRouter implements PartitionAccess {
                 pages.execute(() -> take(read, result.reply(), read.sentTo));
             }
 
+        } else if (response instanceof Replica.Loaded loaded) {
+            lanes.loaded(loaded.partition(), loaded.connection());
         } else if (response instanceof Replica.Settled settled) {
             take(waiting.remove(settled.correlation()), settled.response());
         }

@@ -28,6 +28,12 @@ final class QueuedPutBack extends QueuedWrite {
         return false;
     }
 
+    /** The elements return to the head of their key before any later pop of this node. */
+    @Override
+    boolean mayBeDeferred() {
+        return false;
+    }
+
     private static void logFailure(Response response) {
         Object failure = response.reply();
         if (failure instanceof WriteReply.Done done) {

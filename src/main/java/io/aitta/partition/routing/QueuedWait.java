@@ -100,6 +100,12 @@ final class QueuedWait extends QueuedWrite {
                 : Operations.with(write.operation(), Operation.newBuilder().setWait(wait));
     }
 
+    /** Only the first attempt, because a waiter that registers again must not lose its place. */
+    @Override
+    boolean mayBeDeferred() {
+        return since == 0 && super.mayBeDeferred();
+    }
+
     @Override
     boolean isNeeded() {
         return !isOver && (!isComplete || isBound());

@@ -6,12 +6,19 @@ import io.aitta.kv.SlotRanges;
 import io.aitta.partition.replica.PartitionAccess.Response;
 import io.aitta.partition.replica.PartitionAccess.Write;
 import io.aitta.proto.record.v1.Operation;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /** A write in a {@link Lane}. The lock of its {@link TableLanes} guards it. */
 class QueuedWrite {
+    /** The second deferral covers an eviction or a wrong guess. After that the primary waits for the disk. */
+    private static final int MAX_DEFERRALS = 2;
+
     /** What the writes of one call share. */
     static final class Call {
+        private static final AtomicInteger LAST_NUMBER = new AtomicInteger();
+
+        final int number = LAST_NUMBER.incrementAndGet();
         final boolean isFast;
         final boolean isPatient;
         final Consumer<Response> observer;
@@ -38,6 +45,9 @@ class QueuedWrite {
     /** Whether the caller has its response. */
     boolean isComplete;
 
+    /** How often the primary has deferred it. */
+    int deferrals;
+
     QueuedWrite(Call call, int position, Write write, long deadlineNanos) {
         this.call = call;
         this.position = position;
@@ -47,8 +57,18 @@ class QueuedWrite {
 
     /** The same write for some of its slots. */
     QueuedWrite part(SlotRange slots) {
-        return new QueuedWrite(
-                call, position, Write.toAllKeys(write.partition(), slots, write.operation()), deadlineNanos);
+        var part = Write.toAllKeys(write.partition(), slots, write.operation()).from(write.connection());
+        return new QueuedWrite(call, position, part, deadlineNanos);
+    }
+
+    /** The writes of a connection stay in order when some are deferred. At least 0. */
+    final int connection() {
+        return (call.isPatient ? call.number : write.connection()) & Integer.MAX_VALUE;
+    }
+
+    /** Whether the primary may defer it instead of waiting for the disk. */
+    boolean mayBeDeferred() {
+        return deferrals < MAX_DEFERRALS;
     }
 
     /** Starts its timeout again, so that it does not pay for the time that earlier writes of its call have taken. */

@@ -96,7 +96,7 @@ final class TableLanes {
         }
     }
 
-    private Lane lane(int partition) {
+    Lane lane(int partition) {
         return lanes.computeIfAbsent(partition, absent -> new Lane(this, first.sibling(partition)));
     }
 

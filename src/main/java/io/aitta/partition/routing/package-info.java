@@ -10,6 +10,12 @@
  * under its own session. With {@code Acknowledgement.FAST} the response is sent when the primary's disk has the entry,
  * so the write may be lost with the primary. It has no session, and is not sent again.
  *
+ * <p><b>Cold writes wait in their lane</b>, not at the primary, where they would hold up the batch of all connections. The
+ * primary gives such a write the outcome "deferred", and likewise the later writes of its connection in that batch
+ * ({@code Deferral}). That outcome is in the session like any other, so a batch that is sent again stays exactly-once. The
+ * lane leaves the connection out of its batches until the primary reports that the rows are loaded, or for a second. A write
+ * is deferred at most twice, and then evaluated whatever it has to read.
+ *
  * <p><b>Redirects.</b> After a split, a partition rejects the keys that have left with {@code WRONG_PARTITION}, and the
  * node tries again: a write in its lane, a read with newer routes ({@code Routing.refresh}). A Redis connection adopts
  * new routes only when it has no steps queued, so that it reads its own writes.

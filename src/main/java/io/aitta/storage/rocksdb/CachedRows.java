@@ -220,10 +220,15 @@ class CachedRows {
             byte[] row = inMemory(at, key);
             rows.add(row);
             if (row == null) {
-                missing.add(RowKeys.row(at.active.applyState().getDataId(), key));
+                missing.add(key);
             }
         }
-        var stored = engine.get(missing).iterator();
+        var rocks = new RocksRows(engine, engine.newest(), at.active.applyState().getDataId());
+        if (rocks.readsOnlyCaches && missing.size() > 1 && at.epoch == BYPASS) {
+            // The rows would be read one by one, and an entry may be written through between two of them.
+            return Optional.empty();
+        }
+        var stored = rocks.getAll(missing).iterator();
         if (!missing.isEmpty() && !isCurrent(at.generation)) {
             return Optional.empty();
         }
@@ -231,6 +236,22 @@ class CachedRows {
             rows.set(i, rows.get(i) == null ? keep(at, keys.get(i), stored.next()) : orNull(rows.get(i)));
         }
         return Optional.of(rows);
+    }
+
+    final boolean isInHeap(byte[] key) {
+        return find(state, key) != null;
+    }
+
+    /** Brings a row into the caches. By rule 3 it is not kept if RocksDB's row may have changed during the read. */
+    final void load(byte[] key) {
+        var at = state;
+        if (find(at, key) == null) {
+            keep(at, key, fetch(at.active.applyState().getDataId(), key));
+        }
+    }
+
+    byte[] fetch(int dataId, byte[] key) {
+        return new RocksRows(engine, engine.newest(), dataId).load(key);
     }
 
     private RowReader reader(State at, ReadOptions options) {
@@ -260,8 +281,15 @@ class CachedRows {
         };
     }
 
-    /** The row, {@link RowBatch#TOMBSTONE} if there is none, or null if only RocksDB knows. */
+    /** As {@link #find}, and counts the hit or miss. */
     private byte[] inMemory(State at, byte[] key) {
+        byte[] row = find(at, key);
+        (row == null ? cache.misses : cache.hits).increment();
+        return row;
+    }
+
+    /** The row, {@link RowBatch#TOMBSTONE} if there is none, or null if only RocksDB knows. */
+    private byte[] find(State at, byte[] key) {
         byte[] row = at.active.get(key);
         if (row == null) {
             row = at.frozen.get(key);
@@ -270,7 +298,6 @@ class CachedRows {
             var clean = cache.clean.getIfPresent(new Key(id, key));
             row = clean != null && clean.epoch() == at.epoch && isCurrent(at.generation) ? clean.row() : null;
         }
-        (row == null ? cache.misses : cache.hits).increment();
         return row;
     }
 

@@ -106,6 +106,7 @@ final class Engine {
     private final Reclaimer reclaimer;
     private final Deque<RocksObject> natives;
     private final Statistics statistics;
+    private final DiskLatency latency = new DiskLatency();
     private final WriteOptions writeOptions = new WriteOptions().setDisableWAL(true);
     private final ReadOptions readOptions = new ReadOptions();
     private final FlushOptions flushOptions = new FlushOptions().setWaitForFlush(true);
@@ -250,6 +251,10 @@ final class Engine {
 
     CloseGuard guard() {
         return guard;
+    }
+
+    DiskLatency latency() {
+        return latency;
     }
 
     RocksDB db() {

@@ -21,18 +21,52 @@ final class ExpiryIndex {
     /** The buckets whose lower bound is their first entry, or the end of their index. */
     private final BitSet exact = new BitSet();
 
-    /** When the first entry expires. Reads only buckets that have lost their first entry and may have the earliest. */
-    synchronized OptionalLong next(RowReader rows, SlotRange slots) {
-        var next = OptionalLong.empty();
-        for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
-            if (lowerBounds[bucket] == null || !exact.get(bucket) && isNotAfter(lowerBounds[bucket], next)) {
-                findFirst(rows, bucket);
-            }
-            if (isNotAfter(lowerBounds[bucket], next)) {
-                next = OptionalLong.of(ExpiryEntry.of(lowerBounds[bucket]).expiresAtMillis());
-            }
+    /** Held during {@link #next}. The monitor is not held during a seek, because the thread that applies entries needs it. */
+    private final Object seekLock = new Object();
+
+    /** Null unless a seek is in progress. */
+    private Seek seek;
+
+    /** What was written to a bucket's index during a seek, which the seek may have missed. */
+    private static final class Seek {
+        final int bucket;
+
+        /** The first of the added entries; the end of the index if there is none. */
+        byte[] firstAdded;
+
+        boolean hasDeletions;
+
+        Seek(int bucket) {
+            this.bucket = bucket;
+            firstAdded = RowLayout.end(bucket, RowLayout.EXPIRY);
         }
-        return next;
+    }
+
+    /** When the first entry expires. Reads only buckets that have lost their first entry and may have the earliest. */
+    OptionalLong next(RowReader rows, SlotRange slots) {
+        synchronized (seekLock) {
+            var next = OptionalLong.empty();
+            for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
+                byte[] bound = boundOrSeek(bucket, next);
+                if (bound == null) {
+                    bound = findFirst(rows, bucket);
+                }
+                if (isNotAfter(bound, next)) {
+                    next = OptionalLong.of(ExpiryEntry.of(bound).expiresAtMillis());
+                }
+            }
+            return next;
+        }
+    }
+
+    /** Returns the bucket's lower bound if that is good enough. Otherwise it begins a {@link #seek}, and returns null. */
+    private synchronized byte[] boundOrSeek(int bucket, OptionalLong earliestMillis) {
+        byte[] bound = lowerBounds[bucket];
+        if (bound != null && (exact.get(bucket) || !isNotAfter(bound, earliestMillis))) {
+            return bound;
+        }
+        seek = new Seek(bucket);
+        return null;
     }
 
     /** Includes the same time, so that the bounds of all buckets advance while keys that expired at once are removed. */
@@ -41,16 +75,22 @@ final class ExpiryIndex {
                 && (millis.isEmpty() || ExpiryEntry.of(bound).expiresAtMillis() <= millis.getAsLong());
     }
 
-    private void findFirst(RowReader rows, int bucket) {
-        byte[] end = RowLayout.end(bucket, RowLayout.EXPIRY);
-        boolean isFound = rows.visit(skipTombstones(RowLayout.start(bucket, RowLayout.EXPIRY)), end, (key, row) -> {
-            lowerBounds[bucket] = key;
+    private byte[] findFirst(RowReader rows, int bucket) {
+        byte[][] first = {RowLayout.end(bucket, RowLayout.EXPIRY)};
+        rows.visit(skipTombstones(RowLayout.start(bucket, RowLayout.EXPIRY)), first[0], (key, row) -> {
+            first[0] = key;
             return false;
         });
-        if (!isFound) {
-            lowerBounds[bucket] = end;
+        synchronized (this) {
+            lowerBounds[bucket] = earlier(first[0], seek.firstAdded);
+            exact.set(bucket, !seek.hasDeletions);
+            seek = null;
+            return lowerBounds[bucket];
         }
-        exact.set(bucket);
+    }
+
+    private static byte[] earlier(byte[] one, byte[] other) {
+        return Arrays.compareUnsigned(one, other) <= 0 ? one : other;
     }
 
     /** Where to seek instead of {@code from}, to get the same rows without skipping tombstones. */
@@ -78,10 +118,17 @@ final class ExpiryIndex {
 
     private synchronized void cleared() {
         exact.clear();
+        if (seek != null) {
+            seek.hasDeletions = true;
+        }
     }
 
     private synchronized void changed(byte[] key, boolean isDeleted) {
         int bucket = RowLayout.bucketOf(key);
+        if (seek != null && seek.bucket == bucket) {
+            seek.hasDeletions |= isDeleted;
+            seek.firstAdded = isDeleted ? seek.firstAdded : earlier(key, seek.firstAdded);
+        }
         int order = lowerBounds[bucket] == null ? 1 : Arrays.compareUnsigned(key, lowerBounds[bucket]);
         if (isDeleted && order == 0) {
             exact.clear(bucket);

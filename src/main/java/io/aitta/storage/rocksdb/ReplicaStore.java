@@ -23,9 +23,17 @@ public interface ReplicaStore {
 
     /**
      * A live view of the rows, for the primary's evaluation. Only for the thread that applies, and only until a
-     * snapshot is installed.
+     * snapshot is installed. Another thread may see a mix of states, so it may use the rows only as hints.
      */
     RowReader rows();
+
+    /** Whether the row, or its absence, is known without a call to RocksDB. Cheap. */
+    default boolean isInHeap(byte[] rowKey) {
+        return true;
+    }
+
+    /** Reads a row into the caches, which may evict it at any time. It changes the result of no read. */
+    default void load(byte[] rowKey) {}
 
     /**
      * Sets the slots that the partition had before its first entry. Without this call they are all slots.

@@ -94,6 +94,16 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
+    public boolean isInHeap(byte[] rowKey) {
+        return cached.isInHeap(rowKey);
+    }
+
+    @Override
+    public void load(byte[] rowKey) {
+        cached.load(rowKey);
+    }
+
+    @Override
     public void bootstrap(SlotRange slots, boolean hasOrderedIndex) {
         withApplyLock("bootstrap a replica", () -> {
             if (applyState().getAppliedIndex() > 0) {

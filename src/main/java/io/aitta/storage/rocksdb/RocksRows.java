@@ -1,16 +1,36 @@
 package io.aitta.storage.rocksdb;
 
 import io.aitta.kv.RowReader;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.BiPredicate;
+import org.rocksdb.Holder;
 import org.rocksdb.ReadOptions;
+import org.rocksdb.ReadTier;
+import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
+import org.rocksdb.Status;
 
-/** Reads the rows of one data id. Must only be used while the read options are open. */
+/**
+ * Reads the rows of one data id, and reports the durations to {@link DiskLatency}. Must only be used by the thread that has
+ * created it, and while the read options are open.
+ */
 final class RocksRows implements RowReader {
 
     /** Small keys and rows pass through a buffer, because allocating an array in native code costs more than a copy. */
     private static final int BUFFER_BYTES = 512;
+
+    /** A seek reads a block of every level, where filters let a get read one. */
+    private static final int READS_PER_SEEK = 4;
+
+    @FunctionalInterface
+    private interface Read<T> {
+        T with(ReadOptions options) throws RocksDBException;
+    }
+
+    /** Whether a row that needs a file fails with {@link NotCached}: see {@link DiskLatency#withoutWaiting}. */
+    final boolean readsOnlyCaches;
 
     private final Engine engine;
     private final ReadOptions options;
@@ -20,22 +40,107 @@ final class RocksRows implements RowReader {
         this.engine = engine;
         this.options = options;
         this.dataId = dataId;
+        this.readsOnlyCaches = engine.latency().forbidsWaiting();
     }
 
     @Override
     public byte[] get(byte[] key) {
-        return engine.guard().inside("read a row", () -> engine.get(options, RowKeys.row(dataId, key)));
+        return engine.guard().inside("read a row", () -> getAll(List.of(key)).get(0));
+    }
+
+    /**
+     * Reads rows, with null where there is none. They are from one point in time unless {@link #readsOnlyCaches}. Called
+     * inside the guard. Several rows can be read only with {@link Engine#newest}.
+     */
+    List<byte[]> getAll(List<byte[]> keys) throws RocksDBException {
+        var rows = new ArrayList<byte[]>(keys.size());
+        if (keys.isEmpty()) {
+            return rows;
+        }
+        if (readsOnlyCaches) {
+            for (byte[] key : keys) {
+                rows.add(getCached(RowKeys.row(dataId, key)));
+                engine.latency().recordRead(0);
+            }
+            return rows;
+        }
+        long begunNanos = System.nanoTime();
+        if (keys.size() == 1) {
+            rows.add(engine.get(options, RowKeys.row(dataId, keys.get(0))));
+        } else {
+            rows.addAll(engine.get(
+                    keys.stream().map(key -> RowKeys.row(dataId, key)).toList()));
+        }
+        engine.latency().recordRead((System.nanoTime() - begunNanos) / keys.size());
+        return rows;
+    }
+
+    /** Reads a row that is expected to be on the disk. Null if there is none. */
+    byte[] load(byte[] key) {
+        byte[] stored = RowKeys.row(dataId, key);
+        return engine.guard().inside("load a row", () -> {
+            try {
+                return getCached(stored);
+            } catch (NotCached expected) {
+                long begunNanos = System.nanoTime();
+                byte[] row = engine.get(options, stored);
+                engine.latency().recordMiss(System.nanoTime() - begunNanos);
+                return row;
+            }
+        });
+    }
+
+    /** Uses keyMayExist first, because a get reports a miss by an exception, which costs several times the lookup. */
+    private byte[] getCached(byte[] stored) throws RocksDBException {
+        var found = new Holder<byte[]>();
+        boolean mayExist = engine.db().keyMayExist(options, stored, found);
+        if (mayExist && found.getValue() == null) {
+            throw new NotCached();
+        }
+        // The result of keyMayExist has no status, so an absent or empty row could also stand for an error.
+        return mayExist && found.getValue().length > 0
+                ? found.getValue()
+                : fromCaches(cached -> engine.get(cached, stored));
+    }
+
+    private <T> T fromCaches(Read<T> read) throws RocksDBException {
+        try (var cached = new ReadOptions(options).setReadTier(ReadTier.BLOCK_CACHE_TIER)) {
+            return read.with(cached);
+        } catch (RocksDBException e) {
+            if (e.getStatus() != null && e.getStatus().getCode() == Status.Code.Incomplete) {
+                throw new NotCached();
+            }
+            throw e;
+        }
     }
 
     @Override
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         byte[] buffer = new byte[BUFFER_BYTES];
-        Engine.Visitor withoutPrefix = row -> visitor.test(key(row, buffer), value(row, buffer));
-        return engine.guard()
-                .inside(
-                        "read rows",
-                        () -> engine.visit(
-                                options, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, withoutPrefix));
+        var seek = new Seek();
+        Engine.Visitor withoutPrefix = row -> {
+            seek.end();
+            return visitor.test(key(row, buffer), value(row, buffer));
+        };
+        Read<Boolean> visit = chosen ->
+                engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, withoutPrefix);
+        boolean isStopped =
+                engine.guard().inside("read rows", () -> readsOnlyCaches ? fromCaches(visit) : visit.with(options));
+        seek.end();
+        return isStopped;
+    }
+
+    /** Times an iteration up to its first row. The rest is mostly the visitor's work. */
+    private final class Seek {
+        private final long begunNanos = System.nanoTime();
+        private boolean hasEnded;
+
+        void end() {
+            if (!hasEnded) {
+                hasEnded = true;
+                engine.latency().recordRead(readsOnlyCaches ? 0 : (System.nanoTime() - begunNanos) / READS_PER_SEEK);
+            }
+        }
     }
 
     private static byte[] key(RocksIterator row, byte[] buffer) {

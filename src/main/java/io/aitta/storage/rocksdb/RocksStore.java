@@ -78,6 +78,11 @@ public final class RocksStore implements Store {
         return statistics.cleanBytes() + statistics.dirtyBytes();
     }
 
+    /** Whether this store's reads wait for the disk. */
+    public DiskLatency diskLatency() {
+        return engine.latency();
+    }
+
     TimeLimit timeLimit() {
         return timeLimit;
     }

@@ -41,6 +41,11 @@ public record StoreSizing(long memoryBytes, long heapBytes) {
         return Math.max(MIN_BYTES, Math.min(MAX_WRITE_BUFFER_BYTES, affordable));
     }
 
+    /** A read may hold about 3 MiB that no share of the heap counts. 256 threads read 250,000 rows a second at 1 ms each. */
+    public int ioThreads() {
+        return (int) Math.max(16, Math.min(256, heapBytes / (8 << 20)));
+    }
+
     /** Most of the heap is for requests, entries and replies. */
     public long rowCacheBytes() {
         return HeapShare.ROW_CACHE.bytesOf(heapBytes);

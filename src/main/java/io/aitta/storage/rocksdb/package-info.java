@@ -8,6 +8,9 @@
  * itself needs them there. {@code CachedRows} states the rules that keep it consistent, and {@code RowCache} bounds its
  * memory.
  *
+ * <p>While the disk is slow, a thread can ask to read only what the caches have ({@code DiskLatency}). The caller then has
+ * other threads load the missing rows.
+ *
  * <p>A row's key is a data id, a bucket, a type and the client's key ({@code RowKeys}, {@code RowLayout}). So a replica
  * is one range of rows, and a split only divides that range: it writes two apply states and a copy of the sessions. A
  * snapshot is ingested under a new data id, and installed by switching the apply state to it. The price is a seek into

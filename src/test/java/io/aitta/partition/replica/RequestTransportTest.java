@@ -83,6 +83,7 @@ class RequestTransportTest {
     void everyKindOfRequestArrivesUnchanged() {
         arrives(new Replica.Write(Long.MAX_VALUE, null, true, -5, 9, null, 3, List.of(A, B)));
         arrives(new Replica.Write(1, STAMP, false, -5, 9, null, 3, List.of(A)));
+        arrives(new Replica.Write(1, STAMP, false, -5, 9, null, 3, List.of(A, B), List.of(-1, 6)));
         for (var level : List.of(
                 ReadLevel.STRONG,
                 ReadLevel.EVENTUAL,
@@ -117,6 +118,7 @@ class RequestTransportTest {
         returns(WRITTEN);
         returns(new Replica.Written(9, 1, List.of(A), new WriteStages(1, 20, 300, 4)));
         returns(VALUES);
+        returns(new Replica.Loaded(new PartitionId("cold", 2, 3), Integer.MAX_VALUE));
         var rejection = new Rejection(ErrorReason.TOO_STALE, "why");
         for (var reply : List.of(rejection, new WriteReply.Unknown(""))) {
             returns(new Replica.Settled(4, reply));

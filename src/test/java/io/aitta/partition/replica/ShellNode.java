@@ -7,6 +7,7 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.FakeHealth;
@@ -198,6 +199,10 @@ final class ShellNode {
             replicas.onLost(calls::lost);
             router = new PartitionRouter(id, replicas, placements, requests, null, calls);
             data.network = this::transport;
+            if (world.planted == ShellBug.NONE) {
+                replicas.setClusterVersion(Release.CURRENT.maxVersion());
+                replicas.setColdReads(new SimulatedColdReads(world, work -> dataInbox.tell(work)));
+            }
         }
 
         private void begin() {

@@ -24,5 +24,8 @@ enum LaneBug {
     /** The elements that no client has received are discarded. */
     PUT_BACK_IS_DROPPED,
     /** A batch that puts elements back is not recognized when it is sent again. */
-    PUT_BACK_IS_REPEATED
+    PUT_BACK_IS_REPEATED,
+
+    /** The primary evaluates a connection's next write although it has deferred an earlier one. */
+    DEFERRED_WRITE_IS_OVERTAKEN
 }

@@ -65,6 +65,7 @@ final class LaneLedger {
         final boolean isPatient;
         final long timeoutNanos;
         long deadlineNanos;
+        int connection;
 
         /** The deadline of a patient call after its last turn. */
         long renewedNanos;
@@ -134,7 +135,7 @@ final class LaneLedger {
     private final List<Item> items = new ArrayList<>();
     private final Map<Tag, ArrayDeque<String>> lists = new HashMap<>();
 
-    /** The newest write that took effect in a slot, of each node and of each call. */
+    /** The newest write that took effect in a slot, of each connection of a node and of each call. */
     private final Map<List<Object>, Item> newest = new HashMap<>();
 
     LaneLedger(LaneWorld world) {
@@ -196,7 +197,9 @@ final class LaneLedger {
         item.applied.set(slots.first(), slots.last() + 1);
         for (var tag : TAGS) {
             if (item.kind != Kind.WAIT && slots.contains(tag.slot())) {
-                var ofNode = newest.merge(List.of(item.call.node, tag), item, LaneLedger::newer);
+                // Without deferrals, a node has one connection, and not even a patient call overtakes its writes.
+                int connection = item.call.isPatient && world.hasSlowDisks ? -1 : item.call.connection;
+                var ofNode = newest.merge(List.of(item.call.node, connection, tag), item, LaneLedger::newer);
                 var ofCall = newest.merge(List.of(item.call, tag), item, LaneLedger::newer);
                 // A patient call takes turns with later ones.
                 var first = item.call.isPatient ? ofCall : ofNode;

@@ -105,6 +105,7 @@ final class LaneNode implements Placements {
 
     private void write() {
         var call = new Call(name, world.random.nextInt(3) == 0, world.time.nanos(), deadline());
+        call.connection = world.hasSlowDisks ? world.random.nextInt(3) : 0;
         var items = new ArrayList<Item>();
         for (int left = world.pick(List.of(1, 1, 2, 6)); left > 0; left--) {
             int dice = world.random.nextInt(20);
@@ -125,7 +126,7 @@ final class LaneNode implements Placements {
     private void write(Call call, List<Item> items, Acknowledgement acknowledgement) {
         world.trace(() -> acknowledgement + " " + items);
         lanes.write(
-                items.stream().map(this::writeOf).toList(),
+                items.stream().map(item -> writeOf(item).from(call.connection)).toList(),
                 acknowledgement,
                 call.deadlineNanos,
                 call.isPatient,

@@ -6,10 +6,12 @@ import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.Commands;
+import io.aitta.kv.Deferral;
 import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.MemoryPartition;
 import io.aitta.kv.Operations;
+import io.aitta.kv.RowReader;
 import io.aitta.kv.SlotRanges;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -28,8 +30,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /** A partition of a {@link LaneWorld}: a real evaluator, and a model of its replica and its log. */
 final class LanePrimary {
@@ -79,7 +84,36 @@ final class LanePrimary {
     private Evaluator newEvaluator() {
         return store.newEvaluator()
                 .onNode(world.planted == LaneBug.POPS_FOR_SILENT_NODE ? LaneJobs.MORTAL_NODE : "n1")
+                .deferring(world.hasSlowDisks ? new SlowDisk() : Deferral.NEVER)
                 .chargedTo(world.heap);
+    }
+
+    /** Any operation may miss the caches, however often its rows were loaded, and also after it has written. */
+    private final class SlowDisk implements Deferral {
+        @Override
+        public <T> T withoutWaiting(Supplier<T> evaluation) {
+            T outcome = evaluation.get();
+            if (world.random.nextInt(4) == 0) {
+                throw new RowReader.NotCached();
+            }
+            return outcome;
+        }
+
+        @Override
+        public BooleanSupplier loadInBackground(byte[] operation) {
+            return () -> true;
+        }
+    }
+
+    /** As {@code ColdWrites.loadDeferred}. */
+    private void loadDeferred(Evaluated batch) {
+        IntStream.range(0, batch.outcomes.size())
+                .filter(i -> Deferral.isDeferred(batch.outcomes.get(i)))
+                .map(i -> Deferral.connectionOf(batch.received.attempt.tags().get(i)))
+                .distinct()
+                .forEach(connection -> world.within(
+                        world.isQuiet ? 5 : world.pick(List.of(2, 5, 100)),
+                        () -> world.tellLoaded(batch.received.node, id, connection)));
     }
 
     /** It ignores deadlines, so an attempt may be arbitrarily late. */
@@ -116,6 +150,7 @@ final class LanePrimary {
         for (var outcomes : result.responses()) {
             var batch = new Evaluated(queue.remove(0), outcomes);
             entry.batches.add(batch);
+            loadDeferred(batch);
             if (batch.received.attempt.fast() && outcomes.stream().noneMatch(Operations::isRejection)) {
                 batch.received.respond.accept(Collections.nCopies(outcomes.size(), new WriteReply.Ordered(1)));
             }
@@ -179,7 +214,13 @@ final class LanePrimary {
                 && operations.stream().allMatch(operation -> decode(operation).hasPutBack())) {
             stamp = null;
         }
-        return new Evaluator.Request(stamp, operations);
+        var tags = attempt.tags();
+        if (world.planted == LaneBug.DEFERRED_WRITE_IS_OVERTAKEN) {
+            tags = IntStream.range(0, tags.size())
+                    .mapToObj(i -> Deferral.tag(i, Deferral.mayDefer(attempt.tags().get(i))))
+                    .toList();
+        }
+        return new Evaluator.Request(stamp, operations, tags);
     }
 
     /** A command with a short timeout does not wait for its turn. */

@@ -19,6 +19,7 @@ import java.util.Queue;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * One table with the real lanes of three nodes and real evaluators, in virtual time and on one thread. Everything between
@@ -44,6 +45,9 @@ final class LaneWorld {
 
     /** That of all primaries. In half of the worlds, they unload their sessions and mailboxes whenever they can. */
     final HeapBudget heap;
+
+    /** Then the nodes have several connections, and the primaries defer some of their operations. */
+    final boolean hasSlowDisks;
 
     final VirtualTime time = new VirtualTime();
     final LaneLedger ledger = new LaneLedger(this);
@@ -75,6 +79,7 @@ final class LaneWorld {
         this.hostility = pick(List.of(0.2, 1.0, 1.0, 2.5));
         this.hasTinyMailboxes = random.nextInt(4) == 0;
         this.evictsSessions = random.nextInt(3) == 0 || hasTinyMailboxes;
+        this.hasSlowDisks = seed % 3 == 0;
         this.heap = new HeapBudget(share -> share == HeapShare.SESSIONS && seed % 2 == 0 ? 0 : Long.MAX_VALUE);
     }
 
@@ -121,6 +126,15 @@ final class LaneWorld {
         }
         pass(0);
         return counts;
+    }
+
+    /** Tells a node's lane, unless the notice is lost. */
+    void tellLoaded(String node, PartitionId partition, int connection) {
+        if (!happens(0.05)) {
+            Stream.concat(nodes.stream(), workerNodes.stream())
+                    .filter(other -> other.name.equals(node) && !other.isDead())
+                    .forEach(other -> other.lanes.loaded(partition, connection));
+        }
     }
 
     private void act() {

@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.github.benmanes.caffeine.cache.Cache;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -53,7 +54,10 @@ final class CacheWorld implements AutoCloseable {
         FLUSH_LEAVES_DIRTY_ROWS,
         VIEW_LACKS_DIRTY_ROWS,
         /** A slow reader uses and adds clean rows after a write-back. */
-        READER_IGNORES_GENERATION
+        READER_IGNORES_GENERATION,
+
+        /** An I/O thread adds the row that it has loaded, although a newer one was written back during its read. */
+        LOADED_ROW_IS_STALE
     }
 
     private enum Step {
@@ -62,7 +66,10 @@ final class CacheWorld implements AutoCloseable {
         SPLIT,
         SNAPSHOT,
         FLUSH,
-        VIEW
+        VIEW,
+
+        /** The read of a load has returned, and its row is about to be cached. */
+        LOADED
     }
 
     private static final int CACHE_BYTES = 32 << 10;
@@ -87,6 +94,7 @@ final class CacheWorld implements AutoCloseable {
     private final Path directory;
     private final Engine engine;
     private final RocksStore store;
+    private final Cache<?, ?> cleanRows;
     private final Queue<Runnable> background = new ArrayDeque<>();
     private final Map<PartitionId, Model> models = new LinkedHashMap<>();
     private Step step = Step.WRITE;
@@ -103,6 +111,7 @@ final class CacheWorld implements AutoCloseable {
                 return new FaultyRows(this, id, partition, applyState);
             }
         };
+        cleanRows = cache.clean;
         store = RocksStore.open(cache, Duration.ofSeconds(5));
         models.put(new PartitionId("t", 1, 0), new Model());
         models.put(new PartitionId("t", 1, 1), new Model());
@@ -121,6 +130,7 @@ final class CacheWorld implements AutoCloseable {
                 case 6, 7 -> view(partition);
                 case 8, 9, 10, 11 -> readSlowly(partition);
                 case 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23 -> writeBackInBackground();
+                case 24, 25 -> loadSlowly(partition);
                 default -> write(partition);
             }
             step = Step.WRITE;
@@ -256,6 +266,18 @@ final class CacheWorld implements AutoCloseable {
                 .isEqualTo(expected);
     }
 
+    /** Loads the rows that are not in the heap. Entries and write-backs overtake the reads: see {@link FaultyRows#fetch}. */
+    private void loadSlowly(PartitionId partition) {
+        for (String key : keysOf(partition)) {
+            for (String loaded : List.of(key, "h{" + key + "}")) {
+                cleanRows.invalidateAll();
+                store.replica(partition).load(RowLayout.value(Writes.utf8(loaded)));
+                step = Step.WRITE;
+                checkReads(partition);
+            }
+        }
+    }
+
     private void changeAndWriteBack(PartitionId partition) {
         step = Step.WRITE;
         write(partition);
@@ -369,7 +391,7 @@ final class CacheWorld implements AutoCloseable {
                         case SNAPSHOT -> Bug.DIRTY_ROWS_SURVIVE_SNAPSHOT;
                         case FLUSH -> Bug.FLUSH_LEAVES_DIRTY_ROWS;
                         case VIEW -> Bug.VIEW_LACKS_DIRTY_ROWS;
-                        case WRITE -> null;
+                        case WRITE, LOADED -> null;
                     };
             if (planted != skippedWith) {
                 super.writeBack();
@@ -386,7 +408,19 @@ final class CacheWorld implements AutoCloseable {
 
         @Override
         boolean isCurrent(long generation) {
-            return planted == Bug.READER_IGNORES_GENERATION || super.isCurrent(generation);
+            return planted == Bug.READER_IGNORES_GENERATION
+                    || planted == Bug.LOADED_ROW_IS_STALE && step == Step.LOADED
+                    || super.isCurrent(generation);
+        }
+
+        @Override
+        byte[] fetch(int dataId, byte[] key) {
+            byte[] row = super.fetch(dataId, key);
+            if (random.nextInt(4) == 0) {
+                changeAndWriteBack(partition);
+            }
+            step = Step.LOADED;
+            return row;
         }
 
         @Override

@@ -2,13 +2,17 @@ package io.aitta.storage.rocksdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.reflect.Reflection;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.RowBatch;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.RowLayout.ExpiryEntry;
+import io.aitta.kv.RowReader;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -34,6 +38,22 @@ class ExpiryIndexTest {
             assertThat(index.skipTombstones(RowLayout.start(RowLayout.bucketOf(first), RowLayout.EXPIRY)))
                     .isEqualTo(first);
         }
+    }
+
+    /** The thread that applies entries must not wait for the disk read of a seek, which then misses their rows. */
+    @Test
+    void anEntryThatIsAppliedDuringASeekDoesNotWaitAndIsFound() {
+        var index = new ExpiryIndex();
+        var added = new RowBatch();
+        added.put(entry("k"), new byte[0]);
+        var emptyAndSlow = Reflection.newProxy(RowReader.class, (proxy, visit, arguments) -> {
+            if (RowLayout.bucketOf((byte[]) arguments[0]) == RowLayout.bucketOf(entry("k"))) {
+                CompletableFuture.runAsync(() -> index.written(added)).get(30, TimeUnit.SECONDS);
+            }
+            return false;
+        });
+
+        assertThat(index.next(emptyAndSlow, SlotRange.ALL)).hasValue(1000);
     }
 
     private static byte[] entry(String key) {

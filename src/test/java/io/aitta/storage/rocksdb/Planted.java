@@ -39,6 +39,13 @@ public final class Planted {
         engine.guard().insideIfOpen("flush", engine::flush);
     }
 
+    /** Makes a store treat its disk as slow, although its files are in the page cache. */
+    public static DiskLatency slowDisk(Store store) {
+        var latency = ((RocksStore) store).diskLatency();
+        latency.assumeSlow();
+        return latency;
+    }
+
     private static SnapshotRow with(SnapshotRow row, String value) {
         try {
             return row.toBuilder()

@@ -1,0 +1,130 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.DataCommand;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RedisCommand;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BiPredicate;
+import java.util.function.LongSupplier;
+
+/**
+ * Makes the {@link Trial}s of reads and writes. A trial runs the same function as the request itself, so no command has to
+ * declare its rows. A trial ends early if it is slow, or needs more memory than a small request gets.
+ *
+ * @param applied the state of the replica
+ * @param nowMillis the time by which keys expire
+ * @param nanos a monotonic clock
+ */
+public record Trials(ApplyStateRecord applied, long nowMillis, LongSupplier nanos) {
+    private static final long COMMAND_NANOS = 1_000_000_000;
+
+    /** Shorter, because a script may loop for ever on an invented row. */
+    private static final long SCRIPT_NANOS = 100_000_000;
+
+    /** Always exhausted, so that trials take nothing from the large requests that really run. */
+    private static final WorkMemory NO_MEMORY = new WorkMemory(0);
+
+    static {
+        NO_MEMORY.claim().add(1);
+    }
+
+    @FunctionalInterface
+    private interface Attempt {
+        void run() throws Rejected;
+    }
+
+    /** The trials of reads, which the caller is going to serve on a thread that may wait for the disk. */
+    public List<Trial> ofReads(List<GetOperation> gets) {
+        var trials = new ArrayList<Trial>();
+        var ofValues = new ArrayList<GetOperation>();
+        for (var get : gets) {
+            if (readsOnlyValues(get)) {
+                ofValues.add(get);
+            } else {
+                // A range is read by one thread in any case, so a lone read would only read it twice.
+                trials.add(rows -> read(get, gets.size() > 1 ? rows : withoutRanges(rows)));
+            }
+        }
+        if (!ofValues.isEmpty()) {
+            trials.add(rows -> {
+                attempt(() -> ofValues.forEach(get -> keysOf(get).forEach(key -> rows.get(RowLayout.value(key)))));
+                return false;
+            });
+        }
+        return trials;
+    }
+
+    private static boolean readsOnlyValues(GetOperation get) {
+        var request = get.getRedis();
+        var command = request.getCommandsCount() == 1 ? DataCommands.find(request.getCommands(0)) : null;
+        return Queries.needsOnlyValue(get) || command != null && command.access() == DataCommand.Access.READ_VALUE;
+    }
+
+    private static List<ByteString> keysOf(GetOperation get) {
+        return Queries.needsOnlyValue(get)
+                ? List.of(get.getKey())
+                : DataCommands.keysOf(get.getRedis().getCommands(0));
+    }
+
+    private boolean read(GetOperation get, RowReader rows) {
+        var limit = new TimeLimit(COMMAND_NANOS, nanos);
+        attempt(() ->
+                Queries.serve(get, rows, SlotRanges.of(applied), applied.getRevision(), nowMillis, limit, NO_MEMORY));
+        return true;
+    }
+
+    /** @param encoded a serialized {@code aitta.record.v1.Operation} */
+    public Trial ofWrite(byte[] encoded) {
+        return rows -> {
+            OperationType.decode(encoded)
+                    .filter(operation -> !operation.hasCancel() && !operation.hasPoll())
+                    .ifPresent(operation -> attempt(() -> write(operation, rows)));
+            return true;
+        };
+    }
+
+    private void write(Operation operation, RowReader rows) throws Rejected {
+        boolean hasScript = operation.getRedis().getCommandsList().stream().anyMatch(RedisCommand::hasScript);
+        var limit = new TimeLimit(hasScript ? SCRIPT_NANOS : COMMAND_NANOS, nanos);
+        var slots = SlotRanges.of(applied);
+        var metered = new MeteredRows(rows, slots, limit, NO_MEMORY.claim());
+        var keys = new KeySpace(metered, slots, nowMillis, applied.getRevision(), applied.getMayHoldCollections());
+        keys.onPrimary(new LogClock(nowMillis), new RemovalHistory(0).begin(0));
+        keys.markAsTrial();
+        keys.begin(Operations.maxBytes(operation));
+        OperationType.of(operation).action().run(operation, keys, Outcome.newBuilder());
+    }
+
+    private static void attempt(Attempt attempt) {
+        try {
+            attempt.run();
+        } catch (Rejected | RuntimeException ended) {
+            // Invented rows can cause any failure. The request itself meets the real ones, and reports them.
+        }
+    }
+
+    private static RowReader withoutRanges(RowReader rows) {
+        return new RowReader() {
+            @Override
+            public byte[] get(byte[] key) {
+                return rows.get(key);
+            }
+
+            @Override
+            public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+                throw new NotCached();
+            }
+
+            @Override
+            public Failure corrupt(String evidence) {
+                return rows.corrupt(evidence);
+            }
+        };
+    }
+}

@@ -1,0 +1,66 @@
+package io.aitta.partition.replica;
+
+import io.aitta.kv.Trial;
+import io.aitta.partition.replica.IoThreads.Priority;
+import io.aitta.storage.rocksdb.DiskLatency;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Supplier;
+
+/**
+ * Keeps the threads that serve all clients from waiting for the disk. They run each request {@link #withoutWaiting}. A
+ * request that misses the caches is set aside, {@link IoThreads} {@link #load} its rows, and it runs again. The models are
+ * the swap threads of Redis-on-Rocks and Garnet's pending operations.
+ *
+ * <p>Loading is only a hint. It fills the caches, and the request then reads as it always does. The last attempt may wait
+ * for the disk, so a wrong guess or an eviction costs time, but neither correctness nor progress.
+ *
+ * <p>There is one for each node. Thread-safe. Not final, because the simulator replaces the disk and the threads.
+ */
+public class ColdReads {
+    private final DiskLatency disk;
+    private final IoThreads threads;
+    private final LongAdder loads = new LongAdder();
+
+    /** @param ioThreads the most disk reads in flight; at least 1 */
+    public ColdReads(DiskLatency disk, int ioThreads) {
+        this.disk = disk;
+        this.threads = new IoThreads(ioThreads);
+    }
+
+    /** False while the caches or the page cache serve the reads. Nothing is set aside then. */
+    public final boolean isDiskSlow() {
+        return disk.isSlow();
+    }
+
+    /** See {@link DiskLatency#withoutWaiting}. */
+    <T> T withoutWaiting(Supplier<T> work) {
+        return disk.withoutWaiting(work);
+    }
+
+    /** Runs work that may wait for the disk. */
+    Executor executor(Priority priority) {
+        return work -> threads.execute(priority, work);
+    }
+
+    /**
+     * Loads the rows that requests are likely to read. Does not block.
+     *
+     * @param deadlineNanos no more rows are loaded after this time, by the node's clock
+     * @param then runs afterwards on an I/O thread, whether or not the loading has succeeded
+     */
+    final void load(LocalReplica replica, List<Trial> trials, Priority priority, long deadlineNanos, Runnable then) {
+        loads.increment();
+        new RowLoad(replica, executor(priority), deadlineNanos, then).start(trials);
+    }
+
+    public final IoThreads threads() {
+        return threads;
+    }
+
+    /** How often requests were set aside since the node was started. Those that share a load count once. */
+    public final long loads() {
+        return loads.sum();
+    }
+}

@@ -1,0 +1,82 @@
+package io.aitta.storage.rocksdb;
+
+import io.aitta.kv.RowReader;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+
+/**
+ * Decides whether a read that misses the block cache may wait for its file. The operating system's page cache serves such
+ * a read in microseconds, which costs less than handing it to another thread. A cloud volume takes a millisecond.
+ *
+ * <p>The store times its reads, and keeps a score. The disk counts as slow after three slow reads, unless there were
+ * thousands of fast ones between them. It counts as fast again when more than 95 % of the block cache's misses are fast.
+ * So a pause of the garbage collector, or a thread that loses its core during a read, has little effect. Thread-safe.
+ */
+public final class DiskLatency {
+    /** A block from the page cache takes 10 to 30 microseconds, and one from a local SSD about 100. */
+    private static final long SLOW_READ_NANOS = TimeUnit.MICROSECONDS.toNanos(100);
+
+    private static final int SLOW_READ_POINTS = 1_000;
+    private static final int FAST_MISS_POINTS = 50;
+    private static final int SLOW_SCORE = 2_500;
+    private static final int MAX_SCORE = 10_000;
+
+    /** Whether the thread is inside {@link #withoutWaiting}. */
+    private static final ThreadLocal<Boolean> IS_IMPATIENT = ThreadLocal.withInitial(() -> false);
+
+    private final AtomicInteger score = new AtomicInteger();
+    private volatile boolean isAlwaysSlow;
+
+    /** Whether reads that miss the block cache have lately waited for the disk. */
+    public boolean isSlow() {
+        return score.get() > SLOW_SCORE || isAlwaysSlow;
+    }
+
+    /**
+     * Runs work that reads the store's rows on this thread. While the disk {@link #isSlow}, the work may use only what
+     * the row cache, the memtables and the block cache have. Views of the store are not affected.
+     *
+     * @throws RowReader.NotCached if the work needs any other row
+     */
+    public <T> T withoutWaiting(Supplier<T> work) {
+        if (!isSlow() || IS_IMPATIENT.get()) {
+            return work.get();
+        }
+        IS_IMPATIENT.set(true);
+        try {
+            return work.get();
+        } finally {
+            IS_IMPATIENT.set(false);
+        }
+    }
+
+    /** Whether this thread may read only from the caches. */
+    boolean forbidsWaiting() {
+        return isSlow() && IS_IMPATIENT.get();
+    }
+
+    /** Records the duration of a read that the block cache may have served. */
+    void recordRead(long nanos) {
+        add(nanos > SLOW_READ_NANOS ? SLOW_READ_POINTS : -1);
+    }
+
+    /** Records the duration of a read that is known to have missed the block cache. */
+    void recordMiss(long nanos) {
+        add(nanos > SLOW_READ_NANOS ? SLOW_READ_POINTS : -FAST_MISS_POINTS);
+    }
+
+    /** Writes nothing while the score is at a bound, so that readers do not contend. A lost update does no harm. */
+    private void add(int points) {
+        int before = score.get();
+        int after = Math.max(0, Math.min(MAX_SCORE, before + points));
+        if (after != before) {
+            score.compareAndSet(before, after);
+        }
+    }
+
+    /** For tests, whose files are in the page cache. */
+    void assumeSlow() {
+        isAlwaysSlow = true;
+    }
+}

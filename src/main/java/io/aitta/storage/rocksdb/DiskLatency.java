@@ -51,6 +51,11 @@ public final class DiskLatency {
         }
     }
 
+    /** Whether one of the last hundred reads or so was slow, and many before it. */
+    boolean isClearlySlow() {
+        return score.get() > MAX_SCORE - 2 * FAST_MISS_POINTS;
+    }
+
     /** Whether this thread may read only from the caches. */
     boolean forbidsWaiting() {
         return isSlow() && IS_IMPATIENT.get();

@@ -79,6 +79,10 @@ final class RocksRows implements RowReader {
     byte[] load(byte[] key) {
         byte[] stored = RowKeys.row(dataId, key);
         return engine.guard().inside("load a row", () -> {
+            if (engine.latency().isClearlySlow()) {
+                // Asking the caches first would take a quarter of a load's CPU time, only to improve the statistics.
+                return getAll(List.of(key)).get(0);
+            }
             try {
                 return getCached(stored);
             } catch (NotCached expected) {

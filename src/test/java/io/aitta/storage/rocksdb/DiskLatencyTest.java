@@ -27,6 +27,9 @@ class DiskLatencyTest {
         assertThat(latency.isSlow()).isTrue();
 
         IntStream.range(0, 100_000).forEach(i -> latency.recordMiss(CLOUD_VOLUME_NANOS));
+        assertThat(latency.isClearlySlow()).isTrue();
+        IntStream.range(0, 100).forEach(i -> latency.recordRead(PAGE_CACHE_NANOS));
+        assertThat(latency.isClearlySlow()).isFalse();
         IntStream.range(0, 150).forEach(i -> latency.recordMiss(PAGE_CACHE_NANOS));
         assertThat(latency.isSlow()).isFalse();
     }

@@ -133,7 +133,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
         @Override
         public void forward(ReplicaRefs.Ref to) {
-            to.tell(new Write(correlation, stamp, fast, sinceNanos, deadlineNanos, replyTo, hops + 1, operations, tags));
+            to.tell(new Write(
+                    correlation, stamp, fast, sinceNanos, deadlineNanos, replyTo, hops + 1, operations, tags));
         }
     }
 

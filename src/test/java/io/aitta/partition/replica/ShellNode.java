@@ -199,7 +199,7 @@ final class ShellNode {
             replicas.onLost(calls::lost);
             router = new PartitionRouter(id, replicas, placements, requests, null, calls);
             data.network = this::transport;
-            if (world.planted == ShellBug.NONE) {
+            if (Boolean.getBoolean("aitta.shell.cold")) {
                 replicas.setClusterVersion(Release.CURRENT.maxVersion());
                 replicas.setColdReads(new SimulatedColdReads(world, work -> dataInbox.tell(work)));
             }

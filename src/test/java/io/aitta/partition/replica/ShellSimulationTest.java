@@ -24,7 +24,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Replicas with their queues, limits, transport, snapshots and checkpoints keep the store's promises whatever happens
  * to nodes, disks and links. To run more worlds, use {@code -Daitta.shell.seeds=1000}. To repeat one of them with its
- * log, use {@code -Daitta.shell.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}.
+ * log, use {@code -Daitta.shell.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}. To set aside
+ * random requests as if their rows were not in memory, use {@code -Daitta.shell.cold=true}.
  */
 @Tag("seeded")
 class ShellSimulationTest {

@@ -390,9 +390,11 @@ public final class Evaluator {
 
     /** Frees the memory of the sessions if none was used since the last call. They are loaded again when needed. */
     public void evictIdleSessions() {
-        if (pending.isEmpty()) {
-            sessions.unloadIfIdle();
-        }
+        sessions.unloadIfIdle(pendingSessionUpdates());
+    }
+
+    private Iterable<SessionUpdate> pendingSessionUpdates() {
+        return Iterables.concat(Iterables.transform(pending, Pending::sessions));
     }
 
     /** @param counter gives the result of PUBLISH; without one it is 0 */
@@ -418,9 +420,7 @@ public final class Evaluator {
         var entry = pending.removeFirst();
         entry.memory().close();
         entry.sessions().forEach(sessions::stored);
-        if (pending.isEmpty()) {
-            sessions.unloadIfMemoryIsShort();
-        }
+        sessions.unloadIfMemoryIsShort(pendingSessionUpdates());
     }
 
     /** The approximate memory that pending entries take, in bytes. */
@@ -873,6 +873,7 @@ public final class Evaluator {
             following = keys.following();
             var updates = sessions.takeUpdates();
             pending.addLast(new Pending(rows.batch(), rows.rowBytes() + outcomeBytes, claim, updates));
+            sessions.unloadIfMemoryIsShort(pendingSessionUpdates());
             effects.setTimestampMillis(timestampMillis)
                     .setRevision(revision)
                     .setSessionFloorMillis(sessions.floorMillis())

@@ -244,6 +244,17 @@ public final class RowLayout {
         });
     }
 
+    /** Visits the rows of one session. */
+    static void visitSession(RowReader rows, int bucket, ByteString clientId, BiConsumer<byte[], byte[]> visitor) {
+        rows.visit(session(bucket, clientId, 0), session(bucket, clientId, Integer.MAX_VALUE), (key, row) -> {
+            // The range also has the rows of ids of which one is a prefix of the other.
+            if (clientIdOf(key).equals(clientId)) {
+                visitor.accept(key, row);
+            }
+            return true;
+        });
+    }
+
     static ByteString clientIdOf(byte[] sessionKey) {
         return ByteString.copyFrom(sessionKey, PREFIX_BYTES, sessionKey.length - PREFIX_BYTES - Integer.BYTES);
     }

@@ -17,6 +17,7 @@ import java.util.BitSet;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -55,8 +56,10 @@ import java.util.TreeSet;
  * until the lane has them. It is not evicted to free space while it has any, so a missing mailbox is an empty one.
  * Its outcomes have a limit of their own, or those of a node that has died would evict all other sessions for a day.
  *
- * <p>The {@link Limits} bound what the partition stores. The heap holds only a cache of those rows, which is charged to the
- * node. Whenever the store has all updates, the cache may be unloaded, and is then loaded again as by a new primary.
+ * <p>The {@link Limits} bound what the partition stores, and so which retries it recognizes. They do not depend on the heap,
+ * which holds only a cache of those rows and is charged to the node. A session may be unloaded once the store has all its
+ * updates, and is loaded again by itself when it is used. All sessions are read only by a new primary, and to choose one
+ * to forget.
  *
  * <p>Rejections are not remembered and change nothing, so a later attempt may succeed. Not thread-safe.
  */
@@ -77,6 +80,9 @@ public final class SessionTable {
     // The approximate heap of a session and of an outcome, apart from the outcome's bytes.
     private static final int SESSION_HEAP_BYTES = 640;
     private static final int OUTCOME_HEAP_BYTES = 192;
+
+    /** The approximate heap of a client id in {@link #absent}. */
+    private static final int ABSENT_HEAP_BYTES = 160;
 
     /** A table stays loaded if this many of its size fit into the node's share. Unloading it would free next to nothing. */
     private static final int SMALL_TABLES_PER_POOL = 4096;
@@ -111,23 +117,42 @@ public final class SessionTable {
     private final RowReader store;
     private final SlotRange slots;
     private final int bucket;
+
+    /** The sessions that are loaded. */
     private Map<ByteString, Session> sessions = new HashMap<>();
+
     private final TreeSet<Session> byUse = new TreeSet<>(Session.BY_USE);
     private final Set<Session> changed = new LinkedHashSet<>();
     private final List<SessionUpdate> updates = new ArrayList<>();
+    private long floorMillis;
+
+    /** Whether a session was unloaded since the last {@link #loadAll}. If not, the store need not be read. */
+    private boolean wasUnloaded;
+
+    /** The number of sessions that are only in the store. */
+    private int unloadedSessions;
+
+    /** No session that is only in the store was last used before this time. */
+    private long unloadedSinceMillis = Long.MAX_VALUE;
+
+    /**
+     * Clients that are known to have no session. While {@link #wasUnloaded}, it includes every forgotten session whose rows
+     * the store may still have.
+     */
+    private Set<ByteString> absent = new HashSet<>();
+
+    // The totals of all sessions, loaded or not. They may be too high until loadAll() counts again, because loading a
+    // session frees its acknowledged rows.
     private int outcomes;
     private long bytes;
-    private long floorMillis;
 
     private HeapPool.Charge memory = new HeapPool(Long.MAX_VALUE).newCharge();
 
-    /** The heap that the outcomes take, including those of mailboxes. */
+    /** The heap that the loaded outcomes take, including those of mailboxes. */
     private long outcomeHeapBytes;
 
-    private boolean isLoaded;
-
     /** Whether the sessions were needed since the last {@link #unloadIfIdle}. */
-    private boolean wasUsed;
+    private boolean wasUsed = true;
 
     /** Loads the sessions from a partition's rows. {@code floorMillis} is {@link #floorMillis()} as of these rows. */
     SessionTable(RowReader rows, SlotRange slots, long floorMillis, Limits limits) {
@@ -136,78 +161,139 @@ public final class SessionTable {
         store = rows;
         this.slots = slots;
         bucket = slots.firstBucket();
-        load();
+        loadAll();
     }
 
-    /** Reads the sessions from the store, unless they are in memory. */
-    private void load() {
+    /** Returns a client's session, which is loaded if necessary; null if the client has none. */
+    private Session find(ByteString client) {
         wasUsed = true;
-        if (isLoaded) {
-            return;
+        var session = sessions.get(client);
+        if (session != null || unloadedSessions == 0 || absent.contains(client)) {
+            return session;
         }
-        RowLayout.visitSessions(store, slots, (key, row) -> {
-            var session = sessions.computeIfAbsent(RowLayout.clientIdOf(key), Session::new);
-            var stored = store.parse(StoredSession.parser(), row);
-            session.load(RowLayout.slotOf(key), stored);
-            session.keepOnDisk(RowLayout.slotOf(key), stored);
-        });
-        for (var session : sessions.values()) {
-            session.acknowledge(0);
-            byUse.add(session);
-            count(session, 1);
+        var found = new HashMap<ByteString, Session>();
+        RowLayout.visitSession(store, bucket, client, (key, row) -> loadRow(key, row, found));
+        if (!found.isEmpty()) {
+            admit(found.get(client));
+            unloadedSessions--;
+        } else if (absent.size() < limits.sessions) {
+            absent.add(copyOf(client));
+        } else {
+            loadAll();
         }
-        isLoaded = true;
         charge();
+        return sessions.get(client);
+    }
+
+    /** Reads the sessions that are only in the store, and counts the totals again. */
+    private void loadAll() {
+        var found = new HashMap<ByteString, Session>();
+        RowLayout.visitSessions(store, slots, (key, row) -> {
+            var client = RowLayout.clientIdOf(key);
+            boolean isStale = sessions.containsKey(client) || absent.contains(client);
+            if (!isStale) {
+                loadRow(key, row, found);
+            }
+        });
+        found.values().forEach(this::admit);
+        wasUnloaded = false;
+        unloadedSessions = 0;
+        unloadedSinceMillis = Long.MAX_VALUE;
+        absent = new HashSet<>();
+        outcomes = 0;
+        bytes = 0;
+        outcomeHeapBytes = 0;
+        sessions.values().forEach(session -> count(session, 1));
+        charge();
+    }
+
+    private void loadRow(byte[] key, byte[] row, Map<ByteString, Session> into) {
+        var session = into.computeIfAbsent(RowLayout.clientIdOf(key), Session::new);
+        var stored = store.parse(StoredSession.parser(), row);
+        session.load(RowLayout.slotOf(key), stored);
+        session.keepOnDisk(RowLayout.slotOf(key), stored);
+    }
+
+    /** Adds a session to the heap, after all its rows were read. */
+    private void admit(Session loaded) {
+        loaded.acknowledge(0);
+        sessions.put(loaded.client, loaded);
+        byUse.add(loaded);
+        outcomeHeapBytes += loaded.outcomeHeapBytes();
+    }
+
+    /** A client id from a request is a view of the whole operation, which it would keep alive. */
+    private static ByteString copyOf(ByteString client) {
+        return UnsafeByteOperations.unsafeWrap(client.toByteArray());
     }
 
     /** Must be called before the first update. The caller must then {@link #close} this. */
     void chargeTo(HeapPool pool) {
         memory = pool.newCharge();
         charge();
+        unloadIfMemoryIsShort(List.of());
     }
 
     private void charge() {
-        memory.set((long) SESSION_HEAP_BYTES * sessions.size() + outcomeHeapBytes);
+        memory.set((long) SESSION_HEAP_BYTES * sessions.size()
+                + (long) ABSENT_HEAP_BYTES * absent.size()
+                + outcomeHeapBytes);
     }
 
     void close() {
         memory.set(0);
     }
 
-    /** Unloads the sessions if they were not used since the last call. The store must have applied all updates. */
-    void unloadIfIdle() {
+    /**
+     * Unloads the sessions if none was used since the last call. Must not be called before {@link #takeUpdates} has returned
+     * all changes.
+     *
+     * @param pending the updates that the store has not applied; their sessions stay
+     */
+    void unloadIfIdle(Iterable<SessionUpdate> pending) {
         if (!wasUsed) {
-            unload();
+            unload(pending);
         }
         wasUsed = false;
     }
 
-    /**
-     * Unloads the sessions if those of other partitions fill the node's share. So a partition alone always fits. The store
-     * must have applied all updates.
-     */
-    void unloadIfMemoryIsShort() {
+    /** Like {@link #unloadIfIdle}, if the sessions of other partitions fill the node's share. So a partition alone always fits. */
+    void unloadIfMemoryIsShort(Iterable<SessionUpdate> pending) {
         var pool = memory.pool();
         if (memory.bytes() > pool.limitBytes() / SMALL_TABLES_PER_POOL
                 && pool.usedBytes() - memory.bytes() >= pool.limitBytes()) {
-            unload();
+            unload(pending);
         }
     }
 
-    private void unload() {
-        // A cleared map would keep its capacity.
-        sessions = new HashMap<>();
-        byUse.clear();
-        outcomes = 0;
-        bytes = 0;
-        outcomeHeapBytes = 0;
-        isLoaded = false;
+    private void unload(Iterable<SessionUpdate> pending) {
+        // New collections, because cleared ones would keep their capacity.
+        var kept = new HashMap<ByteString, Session>();
+        absent = new HashSet<>();
+        for (var update : pending) {
+            var session = sessions.get(update.getClientId());
+            if (session == null) {
+                absent.add(update.getClientId());
+            } else {
+                kept.put(session.client, session);
+            }
+        }
+        for (var session : sessions.values()) {
+            if (!kept.containsKey(session.client)) {
+                byUse.remove(session);
+                outcomeHeapBytes -= session.outcomeHeapBytes();
+                wasUnloaded = true;
+                unloadedSessions++;
+                unloadedSinceMillis = Math.min(unloadedSinceMillis, session.lastUsedMillis);
+            }
+        }
+        sessions = kept;
         charge();
     }
 
     /** Adds a session's outcomes to the totals, or with -1 subtracts them. */
     private void count(Session session, int sign) {
-        outcomeHeapBytes += sign * (session.bytes + (long) OUTCOME_HEAP_BYTES * session.outcomes.size());
+        outcomeHeapBytes += sign * session.outcomeHeapBytes();
         if (!session.isMailbox) {
             outcomes += sign * session.outcomes.size();
             bytes += sign * session.rowBytes;
@@ -274,7 +360,9 @@ public final class SessionTable {
 
     /** Expires the sessions that have been idle for {@link #MAX_UNUSED_MILLIS}. Stops at the first one that has not. */
     void forgetUnused(long timestampMillis) {
-        load();
+        if (unloadedSessions > 0 && timestampMillis - unloadedSinceMillis >= MAX_UNUSED_MILLIS) {
+            loadAll();
+        }
         while (!byUse.isEmpty() && timestampMillis - byUse.first().lastUsedMillis >= MAX_UNUSED_MILLIS) {
             forget(byUse.first());
         }
@@ -285,12 +373,11 @@ public final class SessionTable {
      * rejection. Empty if the operation must be applied. Its outcome must then be {@link #remember remembered}.
      */
     Optional<byte[]> respond(SessionStamp stamp, int keysChecksum, long timestampMillis) {
-        load();
         var rejection = rejectionOf(stamp, timestampMillis);
         if (rejection.isPresent()) {
             return rejection.map(Outcome::toByteArray);
         }
-        var session = sessions.get(stamp.getClientId());
+        var session = find(stamp.getClientId());
         if (session == null) {
             return Optional.empty();
         }
@@ -342,8 +429,7 @@ public final class SessionTable {
      * @param leastSequence where the numbers continue if the mailbox was evicted
      */
     void deliver(ByteString lane, long leastSequence, int waiter, byte[] outcome, long timestampMillis) {
-        load();
-        var mailbox = sessions.get(lane);
+        var mailbox = find(lane);
         long next = mailbox == null || mailbox.outcomes.isEmpty() ? 1 : mailbox.outcomes.lastKey().sequence + 1;
         var stamp = SessionStamp.newBuilder()
                 .setClientId(lane)
@@ -353,23 +439,20 @@ public final class SessionTable {
     }
 
     boolean isMailboxFull(ByteString lane) {
-        load();
-        var mailbox = sessions.get(lane);
+        var mailbox = find(lane);
         return mailbox != null && mailbox.bytes >= limits.bytes;
     }
 
     /** A view of the deliveries in a lane's mailbox from a sequence number on, in order. */
     Collection<RememberedOutcome> deliveries(ByteString lane, long from) {
-        load();
-        var mailbox = sessions.get(lane);
+        var mailbox = find(lane);
         return mailbox == null
                 ? List.of()
                 : mailbox.outcomes.tailMap(new Place(from, 0)).values();
     }
 
     void forgetDeliveries(ByteString lane, long below, long timestampMillis) {
-        load();
-        var mailbox = sessions.get(lane);
+        var mailbox = find(lane);
         if (mailbox != null && below > mailbox.acknowledgedBelow) {
             use(mailbox, SessionStamp.newBuilder().setAcknowledgedBelow(below).build(), timestampMillis);
         }
@@ -377,11 +460,10 @@ public final class SessionTable {
 
     private void remember(
             SessionStamp stamp, int keysChecksum, byte[] outcome, long timestampMillis, boolean isMailbox) {
-        load();
-        var session = sessions.get(stamp.getClientId());
+        var session = find(stamp.getClientId());
         if (session == null) {
-            // A copy: the stamp's bytes are a view of the whole operation.
-            var client = ByteString.copyFrom(stamp.getClientId().toByteArray());
+            var client = copyOf(stamp.getClientId());
+            absent.remove(client);
             session = new Session(client);
             session.isMailbox = isMailbox;
             sessions.put(client, session);
@@ -400,7 +482,10 @@ public final class SessionTable {
     }
 
     private void evictAllBut(Session kept) {
-        while (sessions.size() > limits.sessions || outcomes > limits.outcomes || bytes > limits.bytes) {
+        if (exceedsLimits() && wasUnloaded) {
+            loadAll();
+        }
+        while (exceedsLimits()) {
             var oldest = byUse.stream()
                     .filter(session -> session != kept && !(session.isMailbox && !session.outcomes.isEmpty()))
                     .findFirst();
@@ -409,6 +494,12 @@ public final class SessionTable {
             }
             forget(oldest.get());
         }
+    }
+
+    private boolean exceedsLimits() {
+        return sessions.size() + unloadedSessions > limits.sessions
+                || outcomes > limits.outcomes
+                || bytes > limits.bytes;
     }
 
     private Optional<Outcome> rejectionOf(SessionStamp stamp, long timestampMillis) {
@@ -430,7 +521,7 @@ public final class SessionTable {
                             + timestampMillis + " ms now; begin a new session with a start time from GetTime",
                     timestampMillis);
         }
-        var session = sessions.get(stamp.getClientId());
+        var session = find(stamp.getClientId());
         if (session == null && stamp.getStartedMillis() < floorMillis) {
             return rejectSession(
                     ErrorReason.SESSION_EXPIRED,
@@ -476,6 +567,9 @@ public final class SessionTable {
     private void forget(Session session) {
         byUse.remove(session);
         sessions.remove(session.client);
+        if (wasUnloaded) {
+            absent.add(session.client);
+        }
         count(session, -1);
         floorMillis = Math.max(floorMillis, session.startedMillis + 1);
         changed.remove(session);
@@ -574,6 +668,10 @@ public final class SessionTable {
             rows.add(new Row(slot, lastSequence, size));
             usedSlots.set(slot);
             unwritten.clear();
+        }
+
+        long outcomeHeapBytes() {
+            return bytes + (long) OUTCOME_HEAP_BYTES * outcomes.size();
         }
 
         long rowBytesAfter(long below) {

@@ -42,6 +42,11 @@ public final class MemoryPartition {
         return state.applied.getAppliedIndex();
     }
 
+    /** The size of all rows that were read so far. */
+    long readBytes() {
+        return state.readBytes;
+    }
+
     public SlotRange slots() {
         return SlotRanges.of(state.applied);
     }

@@ -12,7 +12,9 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.v1.ErrorReason;
+import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -58,6 +60,57 @@ class NodeMemoryTest {
     }
 
     @Test
+    void whileTheShareIsFullAnEntryReadsOnlyItsOwnSessions() {
+        heap.pool(HeapShare.SESSIONS).newCharge().set(LIMIT);
+        var partition = new Partition();
+        for (int client = 0; client < 500; client++) {
+            partition.run(increment("client" + client, 1));
+        }
+        // The id is a prefix of those of 110 other clients.
+        var first = partition.run(increment("client1", 2));
+
+        var retry = partition.evaluate(increment("client1", 2));
+
+        assertThat(heap.usedBytes(HeapShare.SESSIONS)).isBetween(LIMIT + 1L, LIMIT + 2_000L);
+        assertThat(partition.commit(retry)).isEqualTo(first);
+        long before = partition.store.readBytes();
+        partition.run(increment("client499", 2));
+        assertThat(partition.store.readBytes() - before).isLessThan(500);
+    }
+
+    /** Sessions expire and are evicted here, often while the store still has the rows of the forgotten ones. */
+    @Test
+    void unloadingSessionsChangesNoEntryAndNoOutcome() {
+        var random = new Random(1);
+        var stores = List.of(new MemoryPartition(5, 8 << 20), new MemoryPartition(5, 8 << 20));
+        var loaded = stores.get(0).newEvaluator();
+        var unloading = stores.get(1).newEvaluator().chargedTo(new HeapBudget(share -> 0));
+        var uncommitted = new ArrayDeque<byte[]>();
+        long nowMillis = 1;
+        for (int step = 0; step < 2_000; step++) {
+            nowMillis += random.nextInt(10) == 0 ? SessionTable.MAX_UNUSED_MILLIS / 2 : 1;
+            var stamp = SessionStamp.newBuilder()
+                    .setClientId(ByteString.copyFromUtf8("c".repeat(1 + random.nextInt(8))))
+                    .setStartedMillis(random.nextInt(4) == 0 ? 0 : nowMillis)
+                    .setSequence(1 + random.nextInt(3));
+            var operations = List.of(TestOperations.increment(ByteString.copyFromUtf8("n"), 1, 0, stamp.build()));
+
+            var expected = loaded.evaluate(operations, nowMillis, SizeLimits.BATCH);
+            var actual = unloading.evaluate(operations, nowMillis, SizeLimits.BATCH);
+
+            assertThat(actual.outcomes().get(0)).isEqualTo(expected.outcomes().get(0));
+            assertThat(EffectsCodec.decode(actual.entry())).isEqualTo(EffectsCodec.decode(expected.entry()));
+            uncommitted.add(actual.entry());
+            for (int left = random.nextInt(6); uncommitted.size() > left; ) {
+                byte[] entry = uncommitted.remove();
+                stores.forEach(store -> store.apply(entry));
+                loaded.applied();
+                unloading.applied();
+            }
+        }
+    }
+
+    @Test
     void anIdlePartitionHoldsNoSessions() {
         var partition = new Partition();
         var first = partition.run(increment(1));
@@ -98,8 +151,12 @@ class NodeMemoryTest {
     }
 
     private static byte[] increment(long sequence) {
+        return increment("client", sequence);
+    }
+
+    private static byte[] increment(String client, long sequence) {
         var stamp = SessionStamp.newBuilder()
-                .setClientId(ByteString.copyFromUtf8("client"))
+                .setClientId(ByteString.copyFromUtf8(client))
                 .setSequence(sequence);
         return TestOperations.increment(ByteString.copyFromUtf8("n"), 1, 0, stamp.build());
     }

@@ -24,7 +24,10 @@ public enum HeapShare {
     WAITERS(2),
     /** Writes that wait for a replica's log. When it is full, further ones are rejected. */
     WRITE_QUEUES(6),
-    /** The effects of uncommitted entries. When it is full, a primary appends an entry only after its last has committed. */
+    /**
+     * The effects of uncommitted entries. When it is full, a primary appends an entry only after its last has committed, and
+     * the entry counts as a large write unless it has only a few kilobytes.
+     */
     UNCOMMITTED(1),
     /** Large reads in progress. When it is full, further ones are rejected. */
     LARGE_READS(5),

@@ -4,6 +4,7 @@ import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.HeapBudget;
+import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
@@ -73,6 +74,10 @@ import java.util.function.ToIntFunction;
  * <p>A blocking command that finds nothing becomes one of the {@link Waiters}. The operation that makes an element
  * available serves the oldest of them in the same entry, unless the waiter's node must first show that it is alive. The
  * result stays in a mailbox ({@link SessionTable}) until the waiter's lane has polled it.
+ *
+ * <p>Pending entries are charged to {@link HeapShare#UNCOMMITTED}, apart from what their operations have claimed as
+ * {@link WorkMemory}. While that share is full, an entry must claim all but its first few kilobytes. It ends before the
+ * operation that finds no memory. So the two shares limit the entries of any number of primaries, and small writes never wait.
  *
  * <p>Not thread-safe. The store must not change during a call.
  */
@@ -192,13 +197,19 @@ public final class Evaluator {
     private Deferral deferral = Deferral.NEVER;
 
     private WorkMemory memory = new WorkMemory(Long.MAX_VALUE);
+    private HeapPool.Charge uncommitted = new HeapPool(Long.MAX_VALUE).newCharge();
+    private boolean isEssential;
     private ToIntFunction<Publication> subscribers = message -> 0;
     private RemovalHistory history = new RemovalHistory(Long.MAX_VALUE);
 
     /** Null until the first entry, before which {@link #inRecoveryEpoch} may still raise the revision. */
     private RemovalHistory.OfPartition removals;
 
-    private record Pending(RowBatch rows, long bytes, WorkMemory.Claim memory, List<SessionUpdate> sessions) {}
+    private record Pending(RowBatch rows, long bytes, WorkMemory.Claim memory, List<SessionUpdate> sessions) {
+        long unclaimedBytes() {
+            return Math.max(0, bytes - memory.bytes());
+        }
+    }
 
     /**
      * Loads the partition's sessions.
@@ -381,10 +392,17 @@ public final class Evaluator {
         return this;
     }
 
-    /** Charges the waiters and sessions to a node's budget. The caller must then {@link #close} this. */
+    /** Charges the pending entries, waiters and sessions to a node's budget. The caller must then {@link #close} this. */
     public Evaluator chargedTo(HeapBudget heap) {
         waiters.chargeTo(heap.pool(HeapShare.WAITERS));
         sessions.chargeTo(heap.pool(HeapShare.SESSIONS));
+        uncommitted = heap.pool(HeapShare.UNCOMMITTED).newCharge();
+        return this;
+    }
+
+    /** @param essential whether entries of the usual size pass even if the node's share for them is full */
+    public Evaluator essential(boolean essential) {
+        isEssential = essential;
         return this;
     }
 
@@ -406,6 +424,7 @@ public final class Evaluator {
     /** Releases the memory of the pending entries, the waiters and the sessions. */
     public void close() {
         pending.forEach(entry -> entry.memory().close());
+        uncommitted.set(0);
         waiters.close();
         sessions.close();
     }
@@ -418,18 +437,19 @@ public final class Evaluator {
     /** Reports that the store has applied the oldest pending entry. */
     public void applied() {
         var entry = pending.removeFirst();
+        uncommitted.set(uncommitted.bytes() - entry.unclaimedBytes());
         entry.memory().close();
         entry.sessions().forEach(sessions::stored);
         sessions.unloadIfMemoryIsShort(pendingSessionUpdates());
     }
 
-    /** The approximate memory that pending entries take, in bytes. */
-    public long pendingBytes() {
+    /** Whether the node has memory for another entry before the pending ones are applied. */
+    public boolean mayOverlap() {
         long bytes = 0;
         for (var entry : pending) {
             bytes += entry.bytes();
         }
-        return bytes;
+        return bytes < uncommitted.pool().limitBytes() && !uncommitted.pool().isFull();
     }
 
     private RowReader rowsWithPending() {
@@ -466,6 +486,9 @@ public final class Evaluator {
         Batch(long maxBytes, int maxOperations) {
             this.maxBytes = maxBytes;
             this.maxOperations = maxOperations;
+            if (uncommitted.pool().isFull() && !isEssential) {
+                rows.claimEarly();
+            }
             rows.rejectGrowth(growthRejection);
             keys.countSubscribersWith(subscribers);
             keys.startFollowingAt(following, clusterVersion.getAsInt());
@@ -873,6 +896,7 @@ public final class Evaluator {
             following = keys.following();
             var updates = sessions.takeUpdates();
             pending.addLast(new Pending(rows.batch(), rows.rowBytes() + outcomeBytes, claim, updates));
+            uncommitted.set(uncommitted.bytes() + pending.getLast().unclaimedBytes());
             sessions.unloadIfMemoryIsShort(pendingSessionUpdates());
             effects.setTimestampMillis(timestampMillis)
                     .setRevision(revision)

@@ -55,6 +55,9 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     /** An operation claims {@link WorkMemory} in these steps. The first is free, so that a small one never waits. */
     private static final int STEP_BYTES = 2 << 20;
 
+    /** Replaces {@link #STEP_BYTES} after {@link #claimEarly}. With 4,000 primaries, the free steps take 16 MiB. */
+    private static final int SHORT_STEP_BYTES = 4 << 10;
+
     private final WorkMemory.Claim memory;
     private final RowBatch batch = new RowBatch();
     private final RowReader view;
@@ -66,6 +69,8 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /** What the current operation may still hold before it claims more. */
     private long grantedBytes = STEP_BYTES;
+
+    private boolean claimsEarly;
 
     private long readBytes;
     private long rowBytes;
@@ -108,10 +113,21 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         isRead = true;
     }
 
+    /**
+     * Lets all operations of the entry together hold only {@link #SHORT_STEP_BYTES} without claiming {@link WorkMemory}. Must
+     * be called before the first operation.
+     */
+    void claimEarly() {
+        claimsEarly = true;
+        grantedBytes = SHORT_STEP_BYTES;
+    }
+
     /** Starts the next operation. */
     void savepoint(int operationBytes) {
         maxBytes = operationBytes;
-        grantedBytes = STEP_BYTES;
+        if (!claimsEarly) {
+            grantedBytes = STEP_BYTES;
+        }
         batch.savepoint();
         readBytesAtSavepoint = readBytes;
         rowBytesAtSavepoint = rowBytes;
@@ -228,11 +244,13 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /** See {@link KeySpace#hold}. */
     void hold(long bytes) {
-        grantedBytes -= bytes;
-        if (grantedBytes < 0) {
-            memory.add(STEP_BYTES - grantedBytes);
-            grantedBytes = STEP_BYTES;
+        long left = grantedBytes - bytes;
+        if (left < 0) {
+            int step = claimsEarly ? SHORT_STEP_BYTES : STEP_BYTES;
+            memory.add(step - left);
+            left = step;
         }
+        grantedBytes = left;
     }
 
     @Override

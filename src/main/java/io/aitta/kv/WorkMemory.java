@@ -38,6 +38,10 @@ public final class WorkMemory {
             bytes += moreBytes;
         }
 
+        public long bytes() {
+            return bytes;
+        }
+
         /** Releases all. The claim can be used again. */
         @Override
         public void close() {

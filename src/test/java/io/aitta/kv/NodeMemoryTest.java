@@ -24,9 +24,11 @@ class NodeMemoryTest {
 
     private final HeapBudget heap = new HeapBudget(share -> LIMIT);
 
+    private final WorkMemory largeWrites = new WorkMemory(1 << 20);
+
     private final class Partition {
         final MemoryPartition store = new MemoryPartition(1024, 8 << 20);
-        final Evaluator evaluator = store.newEvaluator().chargedTo(heap);
+        final Evaluator evaluator = store.newEvaluator().chargedTo(heap).sharing(largeWrites);
 
         Evaluator.Result evaluate(byte[] operation) {
             return evaluator.evaluate(List.of(operation), 1, SizeLimits.BATCH);
@@ -133,6 +135,30 @@ class NodeMemoryTest {
         var retry = partition.evaluate(increment(1));
 
         assertThat(partition.commit(uncommitted)).isEqualTo(partition.commit(retry));
+    }
+
+    @Test
+    void theUncommittedEntriesOfAllPrimariesAreLimitedButSmallWritesPass() {
+        byte[] medium = Commands.write("set", "k", "v".repeat(100_000));
+        var partitions = Stream.generate(Partition::new).limit(100).toList();
+        var results = partitions.stream().map(one -> one.evaluate(medium)).toList();
+
+        assertThat(results.stream().mapToLong(result -> result.entry().length).sum())
+                .isBetween(1L << 19, 2L << 20);
+        assertThat(results.get(99).isStarved()).isTrue();
+        assertThat(partitions.get(0).evaluator.mayOverlap()).isFalse();
+        assertThat(new Partition().run(increment(1)).hasIncrement()).isTrue();
+        var essential = new Partition();
+        essential.evaluator.essential(true);
+        assertThat(essential.run(medium).hasRedis()).isTrue();
+
+        for (int i = 0; i < partitions.size(); i++) {
+            partitions.get(i).store.apply(results.get(i).entry());
+            partitions.get(i).evaluator.applied();
+        }
+        assertThat(heap.usedBytes(HeapShare.UNCOMMITTED)).isZero();
+        assertThat(largeWrites.usedBytes()).isZero();
+        assertThat(partitions.get(99).run(medium).hasRedis()).isTrue();
     }
 
     @Test

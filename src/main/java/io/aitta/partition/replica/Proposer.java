@@ -2,8 +2,6 @@ package io.aitta.partition.replica;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.common.HeapPool;
-import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Deferral;
@@ -72,7 +70,6 @@ class Proposer {
     private final ColdWrites coldWrites;
     private final long batchBytes;
     private final TimeLimit timeLimit;
-    private final HeapPool.Charge uncommitted;
 
     /** Null unless this replica is the primary and has evaluated writes in {@link #term}. */
     private Evaluator evaluator;
@@ -87,7 +84,6 @@ class Proposer {
         this.coldWrites = new ColdWrites(local);
         this.batchBytes = limits.batchBytes();
         this.timeLimit = new TimeLimit(limits.executionTime().toNanos(), local::nowNanos);
-        this.uncommitted = local.heap.pool(HeapShare.UNCOMMITTED).newCharge();
     }
 
     /**
@@ -100,7 +96,7 @@ class Proposer {
 
     /** Whether the next batch may be evaluated before the earlier entries are committed. */
     boolean mayOverlap() {
-        return evaluator != null && !uncommitted.pool().isFull();
+        return evaluator != null && evaluator.mayOverlap();
     }
 
     /** Evaluates the first writes. The caller must append the entry to the log. */
@@ -191,7 +187,6 @@ class Proposer {
         if (evaluator != null) {
             evaluator.close();
         }
-        uncommitted.set(0);
     }
 
     /** Called at each checkpoint. Frees the memory of the sessions if none was used since the last call. */
@@ -237,6 +232,7 @@ class Proposer {
                     .deferring(coldWrites)
                     .recordingRemovalsIn(local.removals)
                     .chargedTo(local.heap)
+                    .essential(local.id().equals(PartitionId.META))
                     .countingSubscribers(local::subscribersOf)
                     .atClusterVersion(local::clusterVersion)
                     .inRecoveryEpoch(status.term().recoveryEpoch());
@@ -257,7 +253,6 @@ class Proposer {
         if (status.role() != Status.Role.PRIMARY || !status.term().equals(term)) {
             discardEvaluator();
         }
-        uncommitted.set(evaluator == null ? 0 : evaluator.pendingBytes());
         if (local.isSplitting && (status.role() != Status.Role.PRIMARY || mayEvaluate(status))) {
             local.isSplitting = false;
         }

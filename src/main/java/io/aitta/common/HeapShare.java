@@ -37,8 +37,10 @@ public enum HeapShare {
     PUB_SUB(4),
     /** The chunks of snapshots in flight, divided among the node's transfers. Each transfer may have at least one. */
     SNAPSHOTS(1),
-    /** Messages from other nodes that are being received: a third each for requests, bulk data and the cluster port. */
-    PEERS(6);
+    /** Messages from other nodes that are being received: half for bulk data, a quarter each for requests and the cluster port. */
+    PEERS(4),
+    /** Raft's messages that wait to be sent. When it is nearly full, those for the slowest nodes are dropped and resent later. */
+    SEND_QUEUES(2);
 
     private static final int PARTS_PER_HEAP = 64;
 

@@ -509,6 +509,7 @@ final class Node implements AutoCloseable {
         heap.measure(HeapShare.LARGE_READS, HeapShare.LARGE_READS.bytes(), storage.store()::largeReadBytes);
         heap.measure(HeapShare.PUB_SUB, HeapShare.PUB_SUB.bytes(), pubSub::usedBytes);
         heap.measure(HeapShare.PEERS, HeapShare.PEERS.bytes(), peers::incomingBytes);
+        heap.measure(HeapShare.SEND_QUEUES, HeapShare.SEND_QUEUES.bytes(), peers::outgoingBytes);
     }
 
     /** Opens the gRPC, Redis and HTTP ports. */

@@ -166,7 +166,7 @@ class PortFuzzTest {
                 CLUSTER_HEADER, littleEndian(MAX_CLUSTER_FRAME_BYTES), new byte[MAX_CLUSTER_FRAME_BYTES - 1]);
         var sockets = new ArrayList<Socket>();
         try {
-            while (sockets.size() <= HeapShare.PEERS.bytes() / 3 / MAX_CLUSTER_FRAME_BYTES) {
+            while (sockets.size() <= HeapShare.PEERS.bytes() / 2 / MAX_CLUSTER_FRAME_BYTES) {
                 sockets.add(send(Port.CLUSTER, incomplete));
             }
             Eventually.holds(() -> assertThat(sockets.stream().anyMatch(PortFuzzTest::isClosed))

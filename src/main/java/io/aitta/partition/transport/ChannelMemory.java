@@ -24,12 +24,19 @@ final class ChannelMemory {
     private final Executor consumers;
     private volatile CompletableFuture<?> hold = CompletableFuture.completedFuture(null);
 
-    ChannelMemory(long maxOfferedBytes, long heapBytes, Executor consumers) {
+    /**
+     * The messages that were {@link DataTransport#send sent} and wait. They need no share of their own: the requesting node has
+     * charged responses to its clients, and large entries and broadcasts are in this node's shares for them.
+     */
+    final SendQueues sent;
+
+    ChannelMemory(long maxOfferedBytes, long maxIncomingBytes, long heapBytes, Executor consumers) {
         this.maxOfferedBytes = maxOfferedBytes;
         this.heapBytes = heapBytes;
         this.consumers = consumers;
-        maxIncomingBytes = (int) Math.min(HeapShare.PEERS.bytesOf(heapBytes) / 3, 1 << 30);
-        incomingBytes = new Semaphore(maxIncomingBytes, true);
+        this.maxIncomingBytes = (int) Math.min(maxIncomingBytes, 1 << 30);
+        incomingBytes = new Semaphore(this.maxIncomingBytes, true);
+        sent = new SendQueues(HeapShare.CLIENTS.bytesOf(heapBytes));
     }
 
     /** Whether more messages may be {@link DataTransport#offer offered}. */
@@ -39,12 +46,6 @@ final class ChannelMemory {
 
     void addOffered(long deltaBytes) {
         offeredBytes.addAndGet(deltaBytes);
-    }
-
-    /** The limit for the messages that were {@link DataTransport#send sent} and wait for one connection. They are
-     * responses, which the requesting node has charged to its clients. */
-    long maxSentBytes() {
-        return HeapShare.CLIENTS.bytesOf(heapBytes) / 2;
     }
 
     /** A larger message cannot be received. */

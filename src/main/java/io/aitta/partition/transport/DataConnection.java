@@ -79,7 +79,7 @@ final class DataConnection {
     // Guarded by this.
     private final ArrayDeque<Queued> queue = new ArrayDeque<>();
     private long offeredBytes;
-    private long sentBytes;
+    private final SendQueues.Account sent;
 
     /** Null while there is no connection. Written under the lock. */
     private volatile Wire wire;
@@ -97,6 +97,7 @@ final class DataConnection {
         this.channel = channel;
         this.address = address;
         this.memory = memory;
+        this.sent = memory.sent.newAccount();
         this.listener = listener;
         writer = new Thread(this::run, "aitta-data-out-" + node);
         writer.setDaemon(true);
@@ -122,7 +123,8 @@ final class DataConnection {
         var next = new Queued(message, false, System.nanoTime());
         boolean isOverflowing;
         synchronized (this) {
-            isOverflowing = sentBytes > memory.maxSentBytes();
+            // Only the backlog counts, so that a node that keeps up never loses its connection because others do not.
+            isOverflowing = !sent.admits(0);
             add(next);
         }
         if (isOverflowing) {
@@ -142,7 +144,7 @@ final class DataConnection {
             offeredBytes += deltaBytes;
             memory.addOffered(deltaBytes);
         } else {
-            sentBytes += deltaBytes;
+            sent.add(deltaBytes);
         }
     }
 

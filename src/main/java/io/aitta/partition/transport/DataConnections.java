@@ -67,8 +67,9 @@ final class DataConnections implements DataTransport {
         this.replication = replication;
         // The operations of waiting requests are already charged to their clients, so they need no share of their own.
         long clientBytes = HeapShare.CLIENTS.bytesOf(heapBytes);
-        requestMemory = new ChannelMemory(clientBytes / 2, heapBytes, consumers);
-        bulkMemory = new ChannelMemory(clientBytes / 4, heapBytes, consumers);
+        long incomingBytes = HeapShare.PEERS.bytesOf(heapBytes);
+        requestMemory = new ChannelMemory(clientBytes / 2, incomingBytes / 4, heapBytes, consumers);
+        bulkMemory = new ChannelMemory(clientBytes / 4, incomingBytes / 2, heapBytes, consumers);
     }
 
     /** See {@link PeerConnections#incomingBytes}. */

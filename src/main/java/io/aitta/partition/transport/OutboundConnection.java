@@ -20,7 +20,6 @@ import java.util.Optional;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntSupplier;
 import org.slf4j.Logger;
@@ -40,9 +39,6 @@ final class OutboundConnection {
     /** A peer rejects a new member's connections until it learns of the member, so do not warn right away. */
     private static final long WARN_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** The maximum size of the messages waiting for one node. */
-    private static final long MAX_QUEUED_BYTES = 16 << 20;
-
     /** @param batch null: a heartbeat is due */
     private record Queued(MessageBatch batch, long bytes) {}
 
@@ -57,7 +53,7 @@ final class OutboundConnection {
     private final PeerGreeting greeting;
     private final Dialer dialer;
     private final LinkedBlockingQueue<Queued> queue = new LinkedBlockingQueue<>();
-    private final AtomicLong queuedBytes = new AtomicLong();
+    private final SendQueues.Account memory;
     private final AtomicBoolean isHeartbeatQueued = new AtomicBoolean();
     private final Thread thread;
     private volatile Socket socket;
@@ -70,7 +66,8 @@ final class OutboundConnection {
     private long lastWorkedNanos = System.nanoTime();
     private boolean hasWarned;
 
-    OutboundConnection(NodeId node, String host, int port, PeerGreeting greeting, Dialer dialer) {
+    OutboundConnection(NodeId node, String host, int port, PeerGreeting greeting, Dialer dialer, SendQueues queues) {
+        this.memory = queues.newAccount();
         this.node = node;
         this.host = host;
         this.port = port;
@@ -82,16 +79,16 @@ final class OutboundConnection {
     }
 
     void send(MessageBatch batch) {
-        if (queuedBytes.get() <= MAX_QUEUED_BYTES) {
-            var next = new Queued(batch, batch.size());
-            queuedBytes.addAndGet(next.bytes());
+        var next = new Queued(batch, batch.size());
+        if (memory.admits(next.bytes())) {
+            memory.add(next.bytes());
             queue.add(next);
         } else if (!isOverflowing) {
             isOverflowing = true;
             log.warn(
-                    "{} MiB of messages wait for node {}. More are dropped until it receives them; replicas resend what is"
+                    "{} KiB of messages wait for node {}. More are dropped until it receives them; replicas resend what is"
                             + " still needed",
-                    MAX_QUEUED_BYTES >> 20,
+                    memory.bytes() >> 10,
                     node);
         }
     }
@@ -124,6 +121,7 @@ final class OutboundConnection {
 
     void close() {
         isClosed = true;
+        memory.close();
         if (socket != null) {
             PeerConnections.close(socket);
         }
@@ -204,7 +202,7 @@ final class OutboundConnection {
         if (next == HEARTBEAT) {
             isHeartbeatQueued.set(false);
         } else if (next != null) {
-            queuedBytes.addAndGet(-next.bytes());
+            memory.add(-next.bytes());
         }
         return next;
     }

@@ -99,6 +99,7 @@ public final class PeerConnections implements AutoCloseable {
     private final InetSocketAddress source;
     private final Optional<NodeTls> tls;
     private final Map<NodeId, OutboundConnection> outbound = new ConcurrentHashMap<>();
+    private final SendQueues sendQueues = new SendQueues(HeapShare.SEND_QUEUES.bytes());
     private final Map<NodeId, Inbound> inbound = new ConcurrentHashMap<>();
     private final Queue<Socket> unauthenticated = new ConcurrentLinkedQueue<>();
     /** For each node, the member whose address was dialed last. Guarded by this. */
@@ -170,6 +171,11 @@ public final class PeerConnections implements AutoCloseable {
     /** The heap that the messages take which are being received on the data connections, in bytes. */
     public long incomingBytes() {
         return Optional.ofNullable(data).map(DataConnections::incomingBytes).orElse(0L);
+    }
+
+    /** The heap that Raft's messages take while they wait to be sent, in bytes. */
+    public long outgoingBytes() {
+        return sendQueues.usedBytes();
     }
 
     private void withData(Consumer<DataConnections> action) {
@@ -304,7 +310,7 @@ public final class PeerConnections implements AutoCloseable {
                     .setMaxClusterVersion(Release.CURRENT.maxVersion())
                     .build();
             var dialer = new OutboundConnection.Dialer(source, tls, health, this::clusterVersion);
-            outbound.put(node, new OutboundConnection(node, host, port, greeting, dialer));
+            outbound.put(node, new OutboundConnection(node, host, port, greeting, dialer, sendQueues));
             withData(all -> all.add(node));
         }
     }

@@ -5,6 +5,7 @@ import static io.aitta.partition.replica.Statuses.N2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
@@ -236,9 +237,11 @@ class PeerConnectionsTest {
                 one.send(large);
             }
             assertThat(Duration.ofNanos(System.nanoTime() - begun)).isLessThan(Duration.ofSeconds(5));
+            assertThat(one.connections.outgoingBytes()).isLessThanOrEqualTo(HeapShare.SEND_QUEUES.bytes());
         }
         connect(one, open(N2, 2, port, Optional.empty()));
         assertThat(received).as("what waited for it").hasSizeLessThan(50);
+        Await.until("the queue's memory is released", () -> one.connections.outgoingBytes() == 0);
     }
 
     @Test

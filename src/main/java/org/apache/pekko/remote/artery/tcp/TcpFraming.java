@@ -35,7 +35,7 @@ public final class TcpFraming extends GraphStage<FlowShape<ByteString, EnvelopeB
     private static final int SMALL_FRAME_BYTES = 16 << 10;
 
     /** Exceeding it closes a connection, so even a small heap must hold a large frame from each of several nodes. */
-    private static final long MAX_BUFFERED_BYTES = Math.max(HeapShare.PEERS.bytes() / 3, 8L * SizeLimits.FRAME);
+    private static final long MAX_BUFFERED_BYTES = Math.max(HeapShare.PEERS.bytes() / 4, 8L * SizeLimits.FRAME);
 
     /** The buffers of incomplete frames of all connections. Static, because all nodes of a JVM share one heap. */
     private static final AtomicLong BUFFERED_BYTES = new AtomicLong();

@@ -74,7 +74,9 @@ class ScriptsTest {
         assertThat(unit)
                 .containsEntry("KillSignal", "SIGTERM")
                 .containsEntry("RestartPreventExitStatus", "2")
-                .containsEntry("User", "aitta");
+                .containsEntry("User", "aitta")
+                .containsEntry("MemoryMax", "2G");
+        assertThat(unit.values()).as("the memory limit alone sizes the heap").noneMatch(value -> value.contains("-Xm"));
     }
 
     @Test

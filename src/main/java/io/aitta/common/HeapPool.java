@@ -7,11 +7,24 @@ package io.aitta.common;
 public final class HeapPool {
     private final long limitBytes;
 
+    /** The pool of which this is a part; null if there is none. */
+    private final HeapPool whole;
+
     /** Written under the lock of this pool. */
     private volatile long usedBytes;
 
     public HeapPool(long limitBytes) {
+        this(limitBytes, null);
+    }
+
+    private HeapPool(long limitBytes, HeapPool whole) {
         this.limitBytes = limitBytes;
+        this.whole = whole;
+    }
+
+    /** Returns a pool with a lower limit, whose charges also count in this one. */
+    public HeapPool part(long partLimitBytes) {
+        return new HeapPool(partLimitBytes, this);
     }
 
     public long limitBytes() {
@@ -33,6 +46,9 @@ public final class HeapPool {
 
     private synchronized void add(long deltaBytes) {
         usedBytes += deltaBytes;
+        if (whole != null) {
+            whole.add(deltaBytes);
+        }
     }
 
     /** What one owner holds. Not thread-safe. */

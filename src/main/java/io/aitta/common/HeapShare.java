@@ -14,7 +14,10 @@ public enum HeapShare {
     CLIENTS(16),
     /** Rows that were recently read or written. The default of {@code aitta.store.row-cache}. */
     ROW_CACHE(8),
-    /** Applied log entries, for watchers and lagging replicas. Evicted entries are read from the binlog. */
+    /**
+     * Applied log entries, for watchers and lagging replicas. Up to half of it holds the decoded changes of watched partitions.
+     * Evicted entries are read from the binlog.
+     */
     LOG_CACHE(1),
     /** The sessions of primaries. Evicted sessions are read from the store. */
     SESSIONS(1),

@@ -540,7 +540,7 @@ final class Node implements AutoCloseable {
         var settingsReport = new SettingsReport(settings.config());
         var logLevels = new LogLevels();
         var bulk = DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER);
-        var changes = new ChangeTails(router, placements, system.dispatchers().lookup(bulk));
+        var changes = new ChangeTails(router, placements, system.dispatchers().lookup(bulk), replicas.heap());
         var clients = NodeSystem.startForClients(settings.config());
         opened(() -> NodeSystem.stop(clients));
         CriticalActors.watchSystem(system, clients);

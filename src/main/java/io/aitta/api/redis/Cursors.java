@@ -34,6 +34,9 @@ public final class Cursors {
     private static final Duration LOOKUP_TIMEOUT = Duration.ofSeconds(2);
     private static final int MAX_KEPT = 10_000;
 
+    /** Enough for as many keys of the default maximum size. The name of a hash's field may be far longer. */
+    private static final long MAX_KEPT_BYTES = 10 << 20;
+
     private static final int RESTARTS_AT = 8;
     private static final int NODE_AT = 12;
     private static final int NUMBER_AT = 22;
@@ -65,14 +68,8 @@ public final class Cursors {
     private final BiFunction<NodeId, Long, CompletionStage<Optional<Kept>>> ask;
 
     // Guarded by this.
-    private final Map<Long, Kept> kept = new LinkedHashMap<>() {
-        private static final long serialVersionUID = 1L;
-
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Long, Kept> eldest) {
-            return size() > MAX_KEPT;
-        }
-    };
+    private final Map<Long, Kept> kept = new LinkedHashMap<>();
+    private long keptBytes;
 
     /** Starts at random, so that the cursors of an earlier process are not mistaken for new ones. */
     private long lastNumber = ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
@@ -107,8 +104,19 @@ public final class Cursors {
             lastNumber = lastNumber % Integer.MAX_VALUE + 1;
             cursor |= lastNumber << NUMBER_AT | hashOf(self) << NODE_AT;
             kept.put(cursor, new Kept(scope, position.after));
+            keptBytes += position.after.size();
+            forgetOldest();
         }
         return cursor;
+    }
+
+    /** The newest position always stays. */
+    private void forgetOldest() {
+        var oldestFirst = kept.values().iterator();
+        while (kept.size() > MAX_KEPT || keptBytes > MAX_KEPT_BYTES && kept.size() > 1) {
+            keptBytes -= oldestFirst.next().after().size();
+            oldestFirst.remove();
+        }
     }
 
     synchronized Kept keptFor(long cursor) {

@@ -50,7 +50,8 @@ final class LogCache {
                 while (charge.bytes() > MAX_TAIL_BYTES) {
                     evictOldest();
                 }
-                while (pool.usedBytes() > pool.limitBytes()) {
+                // Watchers charge their decoded changes to the same pool.
+                while (pool.usedBytes() > pool.limitBytes() && !tails.isEmpty()) {
                     tails.iterator().next().evictOldest();
                 }
             }

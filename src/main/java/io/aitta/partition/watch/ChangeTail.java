@@ -1,6 +1,7 @@
 package io.aitta.partition.watch;
 
 import com.google.common.util.concurrent.MoreExecutors;
+import io.aitta.common.HeapPool;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.PartitionAccess;
@@ -47,7 +48,7 @@ final class ChangeTail {
     private final Consumer<ChangeTail> drop;
 
     // A request is in one of these three until it is completed or canceled.
-    private final ChangeWaiters waiters = new ChangeWaiters();
+    private final ChangeWaiters waiters;
     private final Set<ChangeRequest> queued = new LinkedHashSet<>();
     private final Set<ChangeRequest> lookingUp = new LinkedHashSet<>();
 
@@ -66,7 +67,9 @@ final class ChangeTail {
             Placements placements,
             Executor executor,
             ChangeTails.Timeouts timeouts,
+            HeapPool memory,
             Consumer<ChangeTail> drop) {
+        this.waiters = new ChangeWaiters(memory);
         this.id = id;
         this.partitions = partitions;
         this.placements = placements;
@@ -99,7 +102,7 @@ final class ChangeTail {
                 proceed();
             } catch (RuntimeException failure) {
                 LOG.error("Serving the watchers of {} failed", id, failure);
-                drop.accept(this);
+                close();
                 rejectAll(new Rejection(ErrorReason.STOPPING, "this node has stopped following " + id));
             }
         });
@@ -135,10 +138,15 @@ final class ChangeTail {
 
     private void dropIfIdle() {
         if (isIdle()) {
-            drop.accept(this);
+            close();
         } else {
             isIdleCheckDue = false;
         }
+    }
+
+    private void close() {
+        drop.accept(this);
+        waiters.close();
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------

@@ -1,5 +1,7 @@
 package io.aitta.partition.watch;
 
+import io.aitta.common.HeapBudget;
+import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.PartitionAccess;
@@ -28,12 +30,15 @@ public final class ChangeTails implements ChangeAccess {
     private final Map<PartitionId, ChangeTail> tails = new ConcurrentHashMap<>();
     private final Function<PartitionId, ChangeTail> newTail;
 
-    public ChangeTails(PartitionAccess partitions, Placements placements, Executor executor) {
-        this(partitions, placements, executor, Timeouts.NORMAL);
+    public ChangeTails(PartitionAccess partitions, Placements placements, Executor executor, HeapBudget heap) {
+        this(partitions, placements, executor, heap, Timeouts.NORMAL);
     }
 
-    ChangeTails(PartitionAccess partitions, Placements placements, Executor executor, Timeouts timeouts) {
-        newTail = id -> new ChangeTail(id, partitions, placements, executor, timeouts, idle -> tails.remove(id, idle));
+    ChangeTails(
+            PartitionAccess partitions, Placements placements, Executor executor, HeapBudget heap, Timeouts timeouts) {
+        var memory = heap.pool(HeapShare.LOG_CACHE).part(heap.limitBytes(HeapShare.LOG_CACHE) / 2);
+        newTail = id ->
+                new ChangeTail(id, partitions, placements, executor, timeouts, memory, idle -> tails.remove(id, idle));
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.aitta.partition.watch;
 
 import com.google.common.collect.LinkedHashMultimap;
 import com.google.common.collect.SetMultimap;
+import io.aitta.common.HeapPool;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.ChangeLog.Changed;
@@ -18,8 +19,12 @@ import java.util.stream.Stream;
  * changed. Not thread-safe.
  */
 final class ChangeWaiters {
-    /** The bytes of new changes that are kept in memory for watchers that ask slightly late. */
-    static final long RECENT_BYTES = 256 << 10;
+    /** The most heap that one partition uses for its new changes, for watchers that ask slightly late. */
+    static final long RECENT_BYTES = 1 << 20;
+
+    /** The approximate heap of a decoded entry, and of each of its changes, apart from their bytes. */
+    private static final int OVERHEAD_BYTES = 256;
+
     /**
      * After this number of entries without a match, a watcher is told the new index, so that its token does not expire.
      */
@@ -33,7 +38,11 @@ final class ChangeWaiters {
     /** All changes after {@link #recentAfter} up to {@link #tail}. */
     private final ArrayDeque<Changed> recent = new ArrayDeque<>();
 
-    private long recentBytes;
+    /** The heap that {@link #recent} takes. */
+    private final HeapPool.Charge memory;
+
+    private boolean isClosed;
+
     /** Nothing is reached before {@link #beginAt}. */
     private long recentAfter = Long.MAX_VALUE;
 
@@ -43,6 +52,17 @@ final class ChangeWaiters {
     private long tail;
     private long progressAt;
     private long bytesSinceProgress;
+
+    /** @param pool for the new changes of all partitions. While it is full, a partition keeps fewer of them or none */
+    ChangeWaiters(HeapPool pool) {
+        memory = pool.newCharge();
+    }
+
+    /** Releases the changes in memory. Requests are still served, but no further changes are kept. */
+    void close() {
+        isClosed = true;
+        evict();
+    }
 
     /** The index up to which all waiting requests have seen the changes. */
     long tail() {
@@ -61,7 +81,7 @@ final class ChangeWaiters {
     /** Starts from another index, without knowledge of earlier changes. */
     void beginAt(long index) {
         recent.clear();
-        recentBytes = 0;
+        memory.set(0);
         recentAfter = index;
         tail = index;
         progressAt = index;
@@ -152,16 +172,25 @@ final class ChangeWaiters {
 
     private void remember(Changes news) {
         for (var entry : news.entries()) {
-            long bytes = entry.changes().getSerializedSize();
             recent.addLast(entry);
-            recentBytes += bytes;
-            bytesSinceProgress += bytes;
+            memory.set(memory.bytes() + heapBytesOf(entry));
+            bytesSinceProgress += entry.changes().getSerializedSize();
         }
-        while (recentBytes > RECENT_BYTES) {
+        evict();
+    }
+
+    private void evict() {
+        while (!recent.isEmpty()
+                && (isClosed || memory.bytes() > RECENT_BYTES || memory.pool().isFull())) {
             var oldest = recent.removeFirst();
-            recentBytes -= oldest.changes().getSerializedSize();
+            memory.set(memory.bytes() - heapBytesOf(oldest));
             recentAfter = oldest.index();
         }
+    }
+
+    private static long heapBytesOf(Changed entry) {
+        return entry.changes().getSerializedSize()
+                + OVERHEAD_BYTES * (1L + entry.changes().getChangesCount());
     }
 
     private void show(KeySpan span, Changes news) {

@@ -54,6 +54,17 @@ class CursorsTest {
     }
 
     @Test
+    void longFieldNamesAreRememberedOnlyUpToATotalSize() {
+        var large = new Position(255, ByteString.copyFrom(new byte[4 << 20]), 0);
+        long first = cursors.keep("a", large);
+        long second = cursors.keep("a", large);
+        cursors.keep("a", large);
+
+        assertThat(cursors.keptFor(first).after().size()).isZero();
+        assertThat(cursors.keptFor(second).after().size()).isEqualTo(4 << 20);
+    }
+
+    @Test
     void onlySoManyAreRemembered() {
         long first = cursors.keep("a", FAR);
         for (int i = 0; i < 10_000; i++) {

@@ -254,7 +254,7 @@ class SnapshotTransferTest {
     }
 
     private ChangeAccess changesOn(LiveNode node) {
-        return new ChangeTails(node.router, assignments, node.kit.system().executionContext());
+        return new ChangeTails(node.router, assignments, node.kit.system().executionContext(), node.replicas.heap());
     }
 
     /** Uses up the bandwidth of the next minutes. */

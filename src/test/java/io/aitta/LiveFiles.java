@@ -21,6 +21,11 @@ public final class LiveFiles {
         return sizes(directory).values().stream().mapToLong(Long::longValue).sum();
     }
 
+    /** The number of files in a directory and below it. */
+    public static int countIn(Path directory) {
+        return sizes(directory).size();
+    }
+
     /** Copies a directory as a loss of power would leave it. Whoever uses it may tidy up meanwhile, but write nothing new. */
     public static void copy(Path from, Path to) {
         Map<Path, Long> before;

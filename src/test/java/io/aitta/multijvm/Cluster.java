@@ -37,32 +37,37 @@ final class Cluster implements AutoCloseable {
     /**
      * @param nodes number of nodes; they are named n1, n2, ...
      * @param cuttable whether links can be cut; if not, nodes connect to each other directly
-     * @param heap maximum heap of each node, such as {@code 256m}
+     * @param jvm the options that size and tune the JVM of each node
      * @param loopDisks whether each data directory is a {@link LoopDisk}
      * @param settings {@code aitta.*} keys with their values, as {@code key=value}
      */
-    record Plan(int nodes, boolean cuttable, String heap, boolean loopDisks, List<String> settings) {
+    record Plan(int nodes, boolean cuttable, List<String> jvm, boolean loopDisks, List<String> settings) {
         static Plan of(int nodes) {
-            return new Plan(nodes, false, "256m", false, List.of());
+            return new Plan(nodes, false, jvmOptions("256m"), false, List.of());
         }
 
         Plan withCuttableLinks() {
-            return new Plan(nodes, true, heap, loopDisks, settings);
+            return new Plan(nodes, true, jvm, loopDisks, settings);
         }
 
         /** Each node gets a file system of its own, {@link Cluster#diskOf}. Without root, the test is skipped. */
         Plan withLoopDisks() {
-            return new Plan(nodes, cuttable, heap, true, settings);
+            return new Plan(nodes, cuttable, jvm, true, settings);
         }
 
         Plan withHeap(String size) {
-            return new Plan(nodes, cuttable, size, loopDisks, settings);
+            return new Plan(nodes, cuttable, jvmOptions(size), loopDisks, settings);
+        }
+
+        /** Replaces the options for a small JVM that starts quickly. */
+        Plan withJvmOptions(List<String> options) {
+            return new Plan(nodes, cuttable, List.copyOf(options), loopDisks, settings);
         }
 
         Plan with(String... more) {
             var all = new ArrayList<>(settings);
             all.addAll(List.of(more));
-            return new Plan(nodes, cuttable, heap, loopDisks, List.copyOf(all));
+            return new Plan(nodes, cuttable, jvm, loopDisks, List.copyOf(all));
         }
     }
 
@@ -267,7 +272,7 @@ final class Cluster implements AutoCloseable {
         if (plan.loopDisks()) {
             disks.computeIfAbsent(node, unmounted -> LoopDisk.mount(node.dataDir(), 1024));
         }
-        var jvm = new ArrayList<>(jvmOptions(plan.heap()));
+        var jvm = new ArrayList<>(plan.jvm());
         jvm.addAll(HugePages.option());
         jvm.addAll(NodeClasses.options());
         node.start(
@@ -309,8 +314,12 @@ final class Cluster implements AutoCloseable {
 
     /** Returns when every node sees all others as up, and all know the same topology. */
     void awaitWhole() {
+        awaitWhole(Duration.ofSeconds(30));
+    }
+
+    void awaitWhole(Duration limit) {
         awaitReady(nodes);
-        Await.until(() -> "all nodes know each other and one topology", Duration.ofSeconds(30), () -> {
+        Await.until(() -> "all nodes know each other and one topology", limit, () -> {
             var views = nodes.stream().map(this::topologyOf).toList();
             return views.stream().allMatch(view -> view.isPresent() && allUp(view.get()))
                     && views.stream()

@@ -61,6 +61,9 @@ final class Load implements AutoCloseable {
     interface Client {
         /** Runs operation number {@code i}; returns whether it succeeded. */
         boolean step(int i);
+
+        /** Called on the client's thread, after its last step. */
+        default void close() {}
     }
 
     /** The thread of one client, and its statistics. */
@@ -89,6 +92,11 @@ final class Load implements AutoCloseable {
     private final Tally tally = new Tally(told, failures::add);
     private final List<Pair> pairs = new ArrayList<>();
     private final List<Worker> workers = new ArrayList<>();
+    // Not changed after the workers have started.
+    private long pauseNanos = PAUSE_NANOS;
+    private long longPauseNanos = LONG_PAUSE_NANOS;
+    private Duration progressLimit = PROGRESS_LIMIT;
+
     private volatile long busyUntilNanos;
     private volatile boolean stopped;
 
@@ -119,19 +127,40 @@ final class Load implements AutoCloseable {
     /** The same, with additional Redis clients. Their commands fail when their node fails. */
     static Load withRedis(Cluster cluster, String table, Random random, int clients) {
         var load = new Load(cluster::client, table, random, DEADLINE);
-        for (int i = 0; i < clients; i++) {
-            String name = "redis-" + i;
-            load.add(
-                    name,
-                    new RedisMixClient(
-                            name,
-                            cluster.nodes(),
-                            table,
-                            new Random(random.nextLong()),
-                            load.history,
-                            load.failures::add));
-        }
+        load.addRedisClients(cluster, random, clients);
         return load.begin();
+    }
+
+    /**
+     * As {@link #withRedis}, at a steady rate, and with deadlines that suit a busy machine.
+     *
+     * @param others further clients, whose operations are not in the history
+     * @param rate the most operations per second of all clients together
+     * @param progressLimit how long {@link #awaitProgress} waits
+     */
+    static Load paced(
+            Cluster cluster,
+            String table,
+            Random random,
+            int redisClients,
+            List<? extends Client> others,
+            int rate,
+            Duration progressLimit) {
+        var load = new Load(cluster::client, table, random, AittaClient.DEFAULT_DEADLINE);
+        load.addRedisClients(cluster, random, redisClients);
+        others.forEach(other -> load.add("other-" + load.workers.size(), other));
+        load.pauseNanos = Math.max(PAUSE_NANOS, TimeUnit.SECONDS.toNanos(load.workers.size()) / rate);
+        load.longPauseNanos = load.pauseNanos;
+        load.progressLimit = progressLimit;
+        return load.begin(1);
+    }
+
+    private void addRedisClients(Cluster cluster, Random random, int count) {
+        for (int i = 0; i < count; i++) {
+            String name = "redis-" + i;
+            var own = new Random(random.nextLong());
+            add(name, new RedisMixClient(name, cluster.nodes(), table, own, history, failures::add));
+        }
     }
 
     /** @param deadline of each operation, with all its retries */
@@ -145,8 +174,17 @@ final class Load implements AutoCloseable {
     }
 
     private Load begin() {
+        return begin(PROGRESS_OPERATIONS);
+    }
+
+    private Load begin(int operations) {
         workers.forEach(worker -> worker.thread.start());
-        awaitProgress();
+        try {
+            awaitProgress(operations);
+        } catch (AssertionError stuck) {
+            close();
+            throw stuck;
+        }
         failures.clear();
         return this;
     }
@@ -170,10 +208,12 @@ final class Load implements AutoCloseable {
                     worker.done.incrementAndGet();
                     worker.slowestNanos.accumulateAndGet(System.nanoTime() - begin, Math::max);
                 }
-                LockSupport.parkNanos(System.nanoTime() - busyUntilNanos < 0 ? PAUSE_NANOS : LONG_PAUSE_NANOS);
+                LockSupport.parkNanos(System.nanoTime() - busyUntilNanos < 0 ? pauseNanos : longPauseNanos);
             }
         } catch (RuntimeException | AssertionError e) {
             broken.add(e);
+        } finally {
+            client.close();
         }
     }
 
@@ -216,7 +256,7 @@ final class Load implements AutoCloseable {
     /** Returns when every client has completed this many more operations. */
     void awaitProgress(int operations) {
         var before = workers.stream().map(worker -> worker.done.get()).toList();
-        Await.until(() -> "every client continues; the last failures: " + lastFailures(), PROGRESS_LIMIT, () -> {
+        Await.until(() -> "every client continues; the last failures: " + lastFailures(), progressLimit, () -> {
             beBusy(BUSY);
             assertThat(broken).isEmpty();
             boolean all = true;
@@ -240,22 +280,34 @@ final class Load implements AutoCloseable {
     /** Stops the clients, and checks the responses that they received against the data in the table. */
     void verify() {
         stop();
+        var result = Linearizability.check(history);
+        verify(result, result.isLinearizable());
+    }
+
+    /**
+     * As {@link #verify()}, but accepts a history with so many unknown outcomes that the search for an order was aborted.
+     *
+     * @return false if that has happened
+     */
+    boolean verifyIfDecidable() {
+        stop();
+        var result = Linearizability.check(history);
+        verify(result, !(result instanceof Linearizability.Result.NotLinearizable));
+        return result.isLinearizable();
+    }
+
+    private void verify(Linearizability.Result result, boolean isAccepted) {
         var keys = clients.apply(LONG_TIMEOUT).table(table);
         assertAll(
                 () -> assertThat(broken).as("clients that broke").isEmpty(),
                 this::findEveryAcknowledged,
-                this::judgeHistory,
+                () -> assertThat(isAccepted).as(result.toString()).isTrue(),
                 () -> tally.verify(keys),
                 () -> assertThat(pairs.stream().flatMap(pair -> pair.wrong().stream()))
                         .as("what nobody may see at its level")
                         .isEmpty(),
                 () -> assertThat(told.contradictions()).isEmpty(),
                 () -> follower.verify(told));
-    }
-
-    private void judgeHistory() {
-        var result = Linearizability.check(history);
-        assertThat(result.isLinearizable()).as(result.toString()).isTrue();
     }
 
     private void findEveryAcknowledged() {

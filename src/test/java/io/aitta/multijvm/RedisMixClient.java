@@ -223,12 +223,20 @@ final class RedisMixClient implements Load.Client {
     /** An error within a transaction may leave replies unread, so the connection is not used again. */
     private boolean failed(Operation operation, RuntimeException failure) {
         failures.accept(operation + ": " + failure.getMessage());
+        close();
+        return false;
+    }
+
+    @Override
+    public void close() {
+        if (redis == null) {
+            return;
+        }
         try {
             redis.close();
         } catch (JedisConnectionException gone) {
             // The connection was already broken.
         }
         redis = null;
-        return false;
     }
 }

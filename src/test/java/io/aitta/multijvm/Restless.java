@@ -12,12 +12,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** Moves replicas of a table and transfers its primaries all the time, whatever else happens to the cluster. */
 final class Restless implements AutoCloseable {
-    private static final int LONGEST_PAUSE_MILLIS = 1_000;
     private static final Duration RECOVERY = Duration.ofSeconds(60);
 
     private final Cluster cluster;
     private final String table;
     private final Random random;
+    private final Duration longestPause;
     private final AdminCommands commands;
     private final AtomicInteger accepted = new AtomicInteger();
     private final AtomicInteger rejected = new AtomicInteger();
@@ -25,16 +25,22 @@ final class Restless implements AutoCloseable {
     private volatile String lastRejection = "none";
     private volatile boolean stopped;
 
-    private Restless(Cluster cluster, String table, Random random) {
+    private Restless(Cluster cluster, String table, Random random, Duration longestPause) {
         this.cluster = cluster;
         this.table = table;
         this.random = random;
+        this.longestPause = longestPause;
         this.commands = new AdminCommands(cluster);
         thread.setDaemon(true);
     }
 
     static Restless on(Cluster cluster, String table, Random random) {
-        var restless = new Restless(cluster, table, random);
+        return on(cluster, table, random, Duration.ofSeconds(1));
+    }
+
+    /** @param longestPause between two admin commands */
+    static Restless on(Cluster cluster, String table, Random random, Duration longestPause) {
+        var restless = new Restless(cluster, table, random, longestPause);
         restless.thread.start();
         return restless;
     }
@@ -49,7 +55,7 @@ final class Restless implements AutoCloseable {
                 rejected.incrementAndGet();
                 lastRejection = notNow.toString();
             }
-            Await.pass(Duration.ofMillis(random.nextInt(LONGEST_PAUSE_MILLIS)));
+            Await.isSo(Duration.ofMillis(random.nextLong(longestPause.toMillis())), () -> stopped);
         }
     }
 

@@ -21,8 +21,6 @@ class StormIT {
     /** Longer: {@code mvn verify -Pslow -Dit.test=StormIT -Daitta.storm.seconds=600}. */
     private static final long SECONDS = Long.getLong("aitta.storm.seconds", 15);
 
-    private static final int LONGEST_MILLIS = 9_000;
-
     @RegisterExtension
     final Stage stage = new Stage();
 
@@ -38,6 +36,7 @@ class StormIT {
                                 "aitta.replication.retention-size=8 MiB"))
                 .start();
         var heavy = new HeavyClient(cluster, new Random(stage.random().nextLong()));
+        var faults = new RandomFaults(cluster, stage.random(), fault -> stage.say("%s", fault));
         try (var servers = LossyServers.before(cluster, stage.random());
                 var load = Load.withRedis(cluster, "default", stage.random(), 2)) {
             servers.beginToLose();
@@ -47,7 +46,7 @@ class StormIT {
                 while (System.nanoTime() - end < 0) {
                     heavy.begin();
                     Await.pass(Duration.ofMillis(stage.random().nextInt(500)));
-                    trouble(cluster, cluster.node(1 + stage.random().nextInt(4)));
+                    faults.inject();
                     load.awaitProgress();
                     heavy.verify();
                 }
@@ -67,45 +66,5 @@ class StormIT {
         assertThat(heavy.acknowledged()).isPositive();
         var compared = new Shell(cluster.node(1).endpoint().toString()).run("check", "--deep");
         assertThat(compared.out() + compared.err()).contains(" equal, 0 different, 0 not compared");
-    }
-
-    private void trouble(Cluster cluster, NodeProcess node) {
-        var length = Duration.ofMillis(stage.random().nextInt(LONGEST_MILLIS));
-        switch (stage.random().nextInt(6)) {
-            case 0 -> {
-                stage.say("kills %s", node);
-                cluster.kill(node);
-                cluster.restart(node);
-            }
-            case 1 -> {
-                stage.say("stops %s", node);
-                cluster.stop(node);
-                cluster.restart(node);
-            }
-            case 2 -> {
-                stage.say("pauses %s for %s", node, length);
-                node.pause();
-                Await.pass(length);
-                node.resume();
-            }
-            case 3 -> {
-                stage.say("isolates %s for %s", node, length);
-                cluster.isolate(node);
-                Await.pass(length);
-                cluster.heal();
-            }
-            case 4 -> {
-                var other = cluster.allBut(node).get(stage.random().nextInt(3));
-                stage.say("cuts %s from %s for %s", node, other, length);
-                cluster.cut(node, other);
-                Await.pass(length);
-                cluster.heal();
-            }
-            default -> {
-                stage.say("kills all");
-                cluster.killAll();
-                cluster.start();
-            }
-        }
     }
 }

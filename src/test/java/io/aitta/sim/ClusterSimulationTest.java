@@ -32,7 +32,7 @@ class ClusterSimulationTest {
     @Test
     void everythingBecomesAsThePlanWantsItAndNothingIsLostOnTheWay() {
         Long single = Long.getLong("aitta.sim.cluster");
-        long first = single != null ? single : 1;
+        long first = single != null ? single : Tier.firstSeed();
         long count = single != null ? 1 : Tier.seeds("aitta.sim.clusters", 2, 15);
         long moves = 0;
         long splits = 0;
@@ -49,7 +49,7 @@ class ClusterSimulationTest {
     void nodesThatLoseTheirDisksRejoinWithoutAForgottenVoteOrEntry() {
         int rejoined = 0;
         long count = Tier.seeds("aitta.sim.clusters", 10, 10);
-        for (long seed = 1; seed <= count; seed++) {
+        for (long seed = Tier.firstSeed(); seed < Tier.firstSeed() + count; seed++) {
             try {
                 rejoined += ClusterSimulation.runWithLostDisks(seed, 8);
             } catch (AssertionError | RuntimeException broken) {

@@ -15,7 +15,7 @@ class SimulationTest {
     @Test
     void keepsItsPromisesInEveryWorld() {
         var single = Long.getLong("aitta.sim.seed");
-        long first = single != null ? single : 1;
+        long first = single != null ? single : Tier.firstSeed();
         long count = single != null ? 1 : Tier.seeds("aitta.sim.seeds", 100, 1000);
         long unjudged = 0;
         for (long seed = first; seed < first + count; seed++) {

@@ -49,7 +49,7 @@ class ShellSimulationTest {
     @Test
     void keepsItsPromisesInEveryWorld() {
         var single = Long.getLong("aitta.shell.seed");
-        long first = single != null ? single : 1;
+        long first = single != null ? single : Tier.firstSeed();
         long count = single != null ? 1 : Tier.seeds("aitta.shell.seeds", 1, 5);
         for (long seed = first; seed < first + count; seed++) {
             run(seed, ShellBug.NONE, "world");

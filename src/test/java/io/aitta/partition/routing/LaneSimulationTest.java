@@ -19,7 +19,7 @@ class LaneSimulationTest {
     @Test
     void keepsItsPromisesInEveryWorld() {
         var single = Long.getLong("aitta.lanes.seed");
-        long first = single != null ? single : 1;
+        long first = single != null ? single : Tier.firstSeed();
         long count = single != null ? 1 : Tier.seeds("aitta.lanes.seeds", 10, 80);
         var jobs = new LaneJobs.Counts(0, 0, 0, 0);
         for (long seed = first; seed < first + count; seed++) {

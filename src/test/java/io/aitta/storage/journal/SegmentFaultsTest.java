@@ -2,6 +2,7 @@ package io.aitta.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Tier;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
@@ -52,8 +53,8 @@ class SegmentFaultsTest {
     @Test
     @Tag("slow")
     void theLogAgreesWithItsModelForManySeeds() throws IOException {
-        for (int seed = 1; seed <= Integer.getInteger("aitta.journal.seeds", 20); seed++) {
-            new Run(seed).run(60);
+        for (int i = 0; i < Integer.getInteger("aitta.journal.seeds", 20); i++) {
+            new Run(Tier.firstSeed() + i).run(60);
         }
     }
 

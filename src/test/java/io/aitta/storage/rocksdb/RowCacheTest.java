@@ -75,8 +75,8 @@ class RowCacheTest {
     @Test
     @Tag("seeded")
     void readersAndRocksDbAgreeWithAModel() {
-        for (long seed = 1; seed <= Tier.seeds("aitta.cache.seeds", 1, 5); seed++) {
-            run(seed, CacheWorld.Bug.NONE);
+        for (int i = 0; i < Tier.seeds("aitta.cache.seeds", 1, 5); i++) {
+            run(Tier.firstSeed() + i, CacheWorld.Bug.NONE);
         }
     }
 

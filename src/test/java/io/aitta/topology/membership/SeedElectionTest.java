@@ -169,7 +169,8 @@ class SeedElectionTest {
     @Test
     @Tag("seeded")
     void whoeverStartsWhenAndWhateverIsSlowThereIsOneCluster() {
-        for (int seed = 0; seed < Tier.seeds("aitta.bootstrap.seeds", 200, 2_000); seed++) {
+        int firstSeed = Tier.firstSeed() - 1;
+        for (int seed = firstSeed; seed < firstSeed + Tier.seeds("aitta.bootstrap.seeds", 200, 2_000); seed++) {
             var random = new Random(seed);
             var world = new World(random);
             int nodes = 2 + random.nextInt(5);

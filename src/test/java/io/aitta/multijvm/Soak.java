@@ -1,0 +1,137 @@
+package io.aitta.multijvm;
+
+import io.aitta.cli.text.Durations;
+import io.aitta.config.Directories;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ThreadLocalRandom;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** The program behind {@code deploy/soak}: a {@link SoakCluster}, and beside it the {@link SoakSimulators}. */
+@Command(
+        name = "deploy/soak",
+        sortOptions = false,
+        usageHelpWidth = 100,
+        description = {
+            "Runs four nodes with production JVM settings and the Helm chart's memory, under a mixed load and random "
+                    + "faults. Beside them, it runs the simulators with fresh seeds.",
+            "Each round creates a table, checks the history of its clients, drops it, and samples the nodes. The run fails "
+                    + "if a check fails, or if heap, threads, descriptors or files keep growing. Node n1 is never "
+                    + "restarted, so that its leaks add up. Growth is judged after at least " + Growth.MIN_SAMPLES
+                    + " rounds.%n"
+        },
+        footer = {
+            "%nBeside other work, with less than one core:",
+            "  deploy/soak --time 45m --rate 40 --round 90s --faults 1 --simulators 5",
+            "%nEnvironment:",
+            "  TMPDIR   where the run's directory is created. The logs and samples.csv stay there, and",
+            "           after a failure also the nodes' data",
+            "%nExit code: 0 if nothing was found, 1 if something was, 2 for a wrong option."
+        })
+public final class Soak implements Callable<Integer> {
+    @Option(
+            names = "--time",
+            paramLabel = "TIME",
+            defaultValue = "45m",
+            description = "The time for the whole run, apart from the last checks (default: ${DEFAULT-VALUE}).")
+    private Duration time;
+
+    @Option(
+            names = "--rate",
+            paramLabel = "N",
+            defaultValue = "1000",
+            description = "The most operations per second of all clients together (default: ${DEFAULT-VALUE}).")
+    private int rate;
+
+    @Option(
+            names = "--round",
+            paramLabel = "TIME",
+            defaultValue = "1m",
+            description = "The time for which each round runs its load, at most 10m (default: ${DEFAULT-VALUE}).")
+    private Duration round;
+
+    @Option(
+            names = "--faults",
+            paramLabel = "N",
+            defaultValue = "2",
+            description = "The kills, stops, pauses and network partitions in each round (default: ${DEFAULT-VALUE}).")
+    private int faults;
+
+    @Option(
+            names = "--simulators",
+            paramLabel = "PERCENT",
+            defaultValue = "25",
+            description = "The share of the time in which a simulator runs, from 0 to 100 (default: ${DEFAULT-VALUE}).")
+    private int simulatorPercent;
+
+    @Option(
+            names = "--seed",
+            paramLabel = "N",
+            description = "Repeats the random choices of an earlier run. The timing of real nodes will still differ "
+                    + "(default: a fresh one).")
+    private long seed = ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
+
+    @Option(
+            names = {"-h", "--help"},
+            usageHelp = true,
+            description = "Show this help.")
+    private boolean help;
+
+    @Spec
+    private CommandSpec spec;
+
+    public static void main(String[] arguments) {
+        String directory = System.getProperty("soak.directory");
+        if (directory != null) {
+            Runtime.getRuntime().addShutdownHook(new Thread(() -> cleanUp(Path.of(directory))));
+        }
+        System.exit(new CommandLine(new Soak())
+                .registerConverter(Duration.class, Durations::parsePositive)
+                .execute(arguments));
+    }
+
+    /** Also runs after Ctrl-C, which a paused node would survive. */
+    private static void cleanUp(Path directory) {
+        ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly);
+        Directories.delete(directory.resolve("build"));
+        if (directory.toFile().list().length == 0) {
+            Directories.delete(directory);
+        }
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        require(rate >= 10, "--rate must be at least 10");
+        require(faults >= 0, "--faults must be 0 or more");
+        require(simulatorPercent >= 0 && simulatorPercent <= 100, "--simulators must be from 0 to 100");
+        require(round.toSeconds() <= 600, "--round must be at most 10m, because a round's history is kept in memory");
+
+        var directory = Path.of(System.getProperty("soak.directory"));
+        var log = new SoakLog();
+        log.say("begins with --seed %d; logs and samples are in %s", seed, directory);
+        var options = new SoakCluster.Options(time, round, rate, faults, seed);
+        try (var simulators = new SoakSimulators(directory, simulatorPercent, seed, log);
+                var cluster = new SoakCluster(directory, options, log)) {
+            simulators.start();
+            log.check("the cluster", cluster::run);
+        }
+        boolean hasPassed = log.conclude();
+        if (hasPassed) {
+            Directories.delete(directory.resolve(SoakCluster.DATA));
+        }
+        return hasPassed ? 0 : 1;
+    }
+
+    private void require(boolean isValid, String message) {
+        if (!isValid) {
+            throw new ParameterException(spec.commandLine(), message);
+        }
+    }
+}

@@ -1,0 +1,218 @@
+package io.aitta.multijvm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import com.typesafe.config.ConfigFactory;
+import io.aitta.Await;
+import io.aitta.cli.Shell;
+import io.aitta.client.AittaClient;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.storage.rocksdb.StoreSizing;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicReference;
+
+/**
+ * The real nodes of a {@link Soak}, and its rounds. In a round, a {@link Load} uses a new table while replicas move and
+ * {@link RandomFaults} strike. Its history is then checked and dropped with the table, so the checkers' memory does not depend on
+ * the length of the run. The {@link SoakApplication}s use one table for the whole run, so that leaks of a partition add up.
+ */
+final class SoakCluster implements AutoCloseable {
+    /** @param rate the most operations per second */
+    record Options(Duration time, Duration round, int rate, int faultsPerRound, long seed) {}
+
+    /** The subdirectory with the nodes' data. */
+    static final String DATA = "data";
+
+    private static final String LASTING_TABLE = "applications";
+    private static final int NODES = 4;
+    private static final int PARTITIONS = 4;
+    private static final int REDIS_CLIENTS = 2;
+
+    /** The limit of every wait. It is long, because a busy machine is not a finding. */
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
+
+    private final Options options;
+    private final SoakLog log;
+    private final Random random;
+    private final Cluster cluster;
+    private final NodeProcess survivor;
+    private final SoakSamples samples;
+    private final AittaClient admin;
+    private final List<SoakApplication> applications = new ArrayList<>();
+    private int undecidedHistories;
+
+    SoakCluster(Path directory, Options options, SoakLog log) throws IOException {
+        this.options = options;
+        this.log = log;
+        random = new Random(options.seed());
+        cluster = new Cluster(
+                planOfChart(directory.resolve("build/values.yaml")), directory.resolve(DATA), directory.resolve("logs"));
+        survivor = cluster.node(1);
+        samples = new SoakSamples(cluster, survivor, directory.resolve("samples.csv"));
+        admin = AittaClient.builder()
+                .endpoints(List.of(survivor.endpoint()))
+                .deadline(TIMEOUT)
+                .build();
+    }
+
+    /** Nodes as the launcher starts them in a pod of the Helm chart. */
+    private static Cluster.Plan planOfChart(Path valuesFile) throws IOException {
+        var values = new YAMLMapper().readTree(valuesFile.toFile());
+        String limit = values.at("/resources/limits/memory").asText();
+        long memoryBytes = ConfigFactory.parseMap(Map.of("limit", limit)).getBytes("limit");
+        // The JVM would choose G1 by itself in such a pod, if it has two cores.
+        var jvm = new ArrayList<>(List.of("-XX:MaxRAM=" + memoryBytes, "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError"));
+        jvm.addAll(List.of(values.get("javaOptions").asText().split(" +")));
+        // MaxRAM sizes only the heap. The store would size itself by the memory of this machine.
+        var store = new StoreSizing(memoryBytes, memoryBytes / 2, 2);
+        return Cluster.Plan.of(NODES)
+                .withCuttableLinks()
+                .withJvmOptions(jvm)
+                .with(
+                        "aitta.store.block-cache=" + store.blockCacheBytes(),
+                        "aitta.store.write-buffer=" + store.writeBufferBytes());
+    }
+
+    void run() {
+        cluster.start();
+        settle();
+        createTable(LASTING_TABLE);
+        applications.add(new SoakApplication(List.of(survivor), LASTING_TABLE, new Random(random.nextLong())));
+        applications.add(new SoakApplication(cluster.nodes(), LASTING_TABLE, new Random(random.nextLong())));
+        try {
+            var lastRound = Duration.ZERO;
+            for (int round = 1; round == 1 || isTimeLeftFor(lastRound); round++) {
+                var begin = log.elapsed();
+                runRound(round);
+                lastRound = log.elapsed().minus(begin);
+            }
+        } finally {
+            samples.judge(log);
+        }
+        log.check("the applications", () -> SoakApplication.verify(applications, log));
+        log.check("the comparison of replicas", this::compareReplicas);
+        log.say("%d histories were too entangled to judge", undecidedHistories);
+        log.say("the largest classes in the heap of %s:%n%s", survivor, survivor.heapHistogram(10));
+        for (var node : cluster.nodes()) {
+            long errors = node.log().lines().filter(line -> line.contains(" ERROR ")).count();
+            log.say("%s has logged %d errors", node, errors);
+        }
+    }
+
+    private boolean isTimeLeftFor(Duration next) {
+        return log.elapsed().plus(next).compareTo(options.time()) <= 0;
+    }
+
+    private void runRound(int round) {
+        var begin = log.elapsed();
+        var cpuBefore = cpuTime();
+        String table = "round-" + round;
+        createTable(table);
+        if (!log.check("round " + round, () -> loadWithFaults(table))) {
+            recover();
+        }
+        cluster.closeClients();
+        admin.admin().dropTable(DropTableRequest.newBuilder().setName(table).build());
+        settle();
+        String sample = samples.take(log.elapsed());
+        double cores = (double) cpuTime().minus(cpuBefore).toMillis()
+                / log.elapsed().minus(begin).toMillis();
+        log.say("round %d: %s; %.2f cores", round, sample, cores);
+    }
+
+    private void createTable(String name) {
+        admin.admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName(name)
+                        .setPartitions(PARTITIONS)
+                        .build());
+        new AdminCommands(cluster).awaitSettled();
+    }
+
+    private void loadWithFaults(String table) {
+        var faults = new RandomFaults(cluster, random, fault -> log.say("%s", fault));
+        try (var load = Load.paced(cluster, table, random, REDIS_CLIENTS, applications, options.rate(), TIMEOUT)) {
+            // An admin command for about every 500 operations.
+            var longestPause = Duration.ofSeconds(1_000).dividedBy(Math.min(options.rate(), 1_000));
+            try (var restless = Restless.on(cluster, table, new Random(random.nextLong()), longestPause)) {
+                var begin = log.elapsed();
+                var interval = options.round().dividedBy(options.faultsPerRound() + 1);
+                for (int fault = 1; fault <= options.faultsPerRound(); fault++) {
+                    passUntil(begin.plus(interval.multipliedBy(fault)));
+                    faults.injectSparing(survivor);
+                    load.awaitProgress(1);
+                }
+                passUntil(begin.plus(options.round()));
+                log.say("%s: %s", table, restless.summary());
+            }
+            settle();
+            load.awaitProgress(1);
+            undecidedHistories += load.verifyIfDecidable() ? 0 : 1;
+            log.say("%s: %s", table, load.summary());
+        }
+    }
+
+    private void passUntil(Duration elapsed) {
+        Await.pass(elapsed.minus(log.elapsed()));
+    }
+
+    /** Ends whatever fault a failed round has left behind. The run cannot continue without the survivor. */
+    private void recover() {
+        assertThat(survivor.isAlive()).as("%s still runs", survivor).isTrue();
+        cluster.heal();
+        cluster.nodes().forEach(NodeProcess::resume);
+        cluster.nodes().stream().filter(node -> !node.isAlive()).forEach(cluster::begin);
+        settle();
+    }
+
+    private void settle() {
+        cluster.awaitWhole(TIMEOUT);
+        new AdminCommands(cluster).awaitSettled();
+    }
+
+    private void compareReplicas() {
+        var output = new AtomicReference<String>();
+        Await.until(() -> "all replicas are compared and equal: " + output, TIMEOUT, () -> {
+            var compared = new Shell(survivor.endpoint().toString()).run("check", "--deep");
+            output.set(compared.out() + compared.err());
+            return output.get().contains(" equal, 0 different, 0 not compared");
+        });
+    }
+
+    /** The CPU time of this process and of all that it has started, whether they still run or not. */
+    private static Duration cpuTime() {
+        return ProcessHandle.current()
+                .descendants()
+                .flatMap(process -> process.info().totalCpuDuration().stream())
+                .reduce(cpuTimeWithExitedChildren(), Duration::plus);
+    }
+
+    private static Duration cpuTimeWithExitedChildren() {
+        try {
+            // The fields utime, stime, cutime and cstime of proc(5), in hundredths of a second.
+            String[] fields = Files.readString(Path.of("/proc/self/stat")).split(" ");
+            return Duration.ofMillis(
+                    10 * Arrays.stream(fields, 13, 17).mapToLong(Long::parseLong).sum());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        applications.forEach(SoakApplication::disconnect);
+        admin.close();
+        cluster.close();
+    }
+}

@@ -1,0 +1,116 @@
+package io.aitta.multijvm;
+
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
+
+import io.aitta.Await;
+import io.aitta.LiveFiles;
+import io.aitta.common.HeapShare;
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+
+/**
+ * Samples the resources of a cluster after each round of a {@link Soak}, and judges their {@link Growth}. Heap, threads and
+ * descriptors are those of the one node that is never restarted. Files survive restarts, so those of all nodes count.
+ */
+final class SoakSamples {
+    /** These fill up to their limits, which may take hours. The other shares must not grow at all. */
+    private static final List<HeapShare> CACHES =
+            List.of(HeapShare.ROW_CACHE, HeapShare.LOG_CACHE, HeapShare.SESSIONS, HeapShare.REMOVALS);
+
+    private record Resource(String name, Growth growth, LongSupplier sample) {}
+
+    private final NodeProcess survivor;
+    private final Path file;
+    private final List<Resource> resources = new ArrayList<>();
+
+    SoakSamples(Cluster cluster, NodeProcess survivor, Path file) {
+        this.survivor = survivor;
+        this.file = file;
+        add("threads", 8, () -> countProcessEntries("task"));
+        add("descriptors", 8, () -> countProcessEntries("fd"));
+        add("heap_kib_without_caches", 4 << 10, () -> (survivor.liveHeapBytes() - cachedBytes()) >> 10);
+        add("files", 8L * cluster.nodes().size(), () -> cluster.nodes().stream()
+                .mapToLong(node -> LiveFiles.countIn(node.dataDir()))
+                .sum());
+        add("disk_mib", 32L * cluster.nodes().size(), () -> cluster.nodes().stream()
+                        .mapToLong(NodeProcess::diskBytes)
+                        .sum()
+                >> 20);
+    }
+
+    private void add(String name, long tolerance, LongSupplier sample) {
+        resources.add(new Resource(name, new Growth(tolerance), sample));
+    }
+
+    private long countProcessEntries(String directory) {
+        String[] entries = new File("/proc/" + survivor.pid() + "/" + directory).list();
+        if (entries == null) {
+            throw new AssertionError("the process of " + survivor + " is gone");
+        }
+        return entries.length;
+    }
+
+    private long cachedBytes() {
+        var metrics = new AtomicReference<String>();
+        Await.until(survivor + " serves its metrics", Duration.ofMinutes(2), () -> {
+            survivor.get("/metrics")
+                    .filter(response -> response.statusCode() == 200)
+                    .ifPresent(response -> metrics.set(response.body()));
+            return metrics.get() != null;
+        });
+        return CACHES.stream()
+                .mapToLong(share -> usedBytes(metrics.get(), share))
+                .sum();
+    }
+
+    private static long usedBytes(String metrics, HeapShare share) {
+        String line = metrics.lines()
+                .filter(one -> one.startsWith("aitta_heap_share_used_bytes{"))
+                .filter(one -> one.contains("share=\"" + share.label() + "\""))
+                .findFirst()
+                .orElseThrow(() -> new AssertionError("there is no metric for the share " + share.label()));
+        return (long) Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1));
+    }
+
+    /** Takes a sample of each resource, appends them to the file, and returns them as text. */
+    String take(Duration elapsed) {
+        var row = new StringBuilder().append(elapsed.toSeconds());
+        var text = new ArrayList<String>();
+        for (var resource : resources) {
+            long sample = resource.sample().getAsLong();
+            resource.growth().add(sample);
+            row.append(',').append(sample);
+            text.add(resource.name() + "=" + sample);
+        }
+        String heading = resources.stream().map(Resource::name).collect(Collectors.joining(",", "seconds,", "\n"));
+        try {
+            Files.writeString(file, (Files.exists(file) ? "" : heading) + row + "\n", CREATE, APPEND);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return String.join(" ", text);
+    }
+
+    void judge(SoakLog log) {
+        for (var resource : resources) {
+            var floors = resource.growth().floors();
+            if (floors.isEmpty()) {
+                log.say("%s is NOT JUDGED: that takes %d rounds", resource.name(), Growth.MIN_SAMPLES);
+            } else if (resource.growth().keepsGrowing()) {
+                log.fail(resource.name() + " keeps growing: its floors are " + floors);
+            } else {
+                log.say("%s does not keep growing: its floors are %s", resource.name(), floors);
+            }
+        }
+    }
+}

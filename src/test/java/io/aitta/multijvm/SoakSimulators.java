@@ -1,0 +1,162 @@
+package io.aitta.multijvm;
+
+import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
+
+import com.google.common.util.concurrent.Uninterruptibles;
+import io.aitta.config.Directories;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+import org.junit.platform.engine.FilterResult;
+import org.junit.platform.engine.support.descriptor.MethodSource;
+import org.junit.platform.launcher.PostDiscoveryFilter;
+import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
+import org.junit.platform.launcher.core.LauncherFactory;
+import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
+
+/**
+ * Runs the randomized tests in turn during a {@link Soak}, each time with fresh seeds and in a new JVM. It pauses after each, so
+ * that they take only their share of the time.
+ */
+final class SoakSimulators implements AutoCloseable {
+    /** @param method a test method, or {@code *} for all of the class */
+    private record Simulator(String type, String method) {
+        /** As Maven's {@code -Dtest} takes it. */
+        String name() {
+            return type.substring(type.lastIndexOf('.') + 1) + (method.equals("*") ? "" : "#" + method);
+        }
+    }
+
+    /** Each begins at {@link io.aitta.Tier#firstSeed}, or has jqwik properties. */
+    private static final List<Simulator> ALL = List.of(
+            new Simulator("sim.SimulationTest", "keepsItsPromisesInEveryWorld"),
+            new Simulator("sim.ClusterSimulationTest", "everythingBecomesAsThePlanWantsItAndNothingIsLostOnTheWay"),
+            new Simulator("sim.ClusterSimulationTest", "nodesThatLoseTheirDisksRejoinWithoutAForgottenVoteOrEntry"),
+            new Simulator("partition.replica.ShellSimulationTest", "keepsItsPromisesInEveryWorld"),
+            new Simulator("partition.routing.LaneSimulationTest", "keepsItsPromisesInEveryWorld"),
+            new Simulator("storage.rocksdb.RowCacheTest", "readersAndRocksDbAgreeWithAModel"),
+            new Simulator("storage.journal.SegmentFaultsTest", "theLogAgreesWithItsModelForManySeeds"),
+            new Simulator("topology.membership.SeedElectionTest", "whoeverStartsWhenAndWhateverIsSlowThereIsOneCluster"),
+            new Simulator("storage.rocksdb.ApplyPropertyTest", "*"),
+            new Simulator("kv.SemanticsPropertyTest", "*"),
+            new Simulator("topology.balancer.PlannerPropertyTest", "*"));
+
+    /** Each takes seconds on an idle machine. */
+    private static final Duration TIMEOUT = Duration.ofMinutes(15);
+
+    private final Path directory;
+    private final int percent;
+    private final Random random;
+    private final SoakLog log;
+    private final Thread thread = new Thread(this::run, "simulators");
+
+    /** @param percent the share of the time in which a simulator runs; 0 for none */
+    SoakSimulators(Path directory, int percent, long seed, SoakLog log) {
+        this.directory = directory.resolve("simulators");
+        this.percent = percent;
+        this.random = new Random(seed);
+        this.log = log;
+    }
+
+    void start() {
+        if (percent > 0) {
+            thread.start();
+        }
+    }
+
+    private void run() {
+        // Shuffled, so that short runs do not all omit the same ones.
+        var order = new ArrayList<>(ALL);
+        Collections.shuffle(order, random);
+        int runs = 0;
+        try {
+            while (true) {
+                long begin = System.nanoTime();
+                run(order.get(runs % order.size()), 1 + random.nextInt(1_000_000_000));
+                runs++;
+                TimeUnit.NANOSECONDS.sleep((System.nanoTime() - begin) * (100 - percent) / percent);
+            }
+        } catch (InterruptedException over) {
+            log.say("%d of the %d simulators have run, %d times in all", Math.min(runs, ALL.size()), ALL.size(), runs);
+        } catch (IOException | RuntimeException failure) {
+            log.fail("the simulators cannot be run: " + failure);
+        }
+    }
+
+    private void run(Simulator simulator, int seed) throws IOException, InterruptedException {
+        var scratch = Files.createDirectories(directory.resolve("scratch"));
+        var output = directory.resolve(seed + ".log");
+        var seeds = List.of("-Daitta.seeds.first=" + seed, "-Daitta.properties.seed=" + seed);
+        var process = new ProcessBuilder(command(simulator, seeds, scratch))
+                .directory(scratch.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(output.toFile())
+                .start();
+        try {
+            boolean hasExited = process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            if (hasExited && process.exitValue() == 0) {
+                log.say("%s has passed from seed %d", simulator.name(), seed);
+                Files.delete(output);
+            } else {
+                log.fail("%s %s; see %s. Repeat it with: mvn test -Pslow -Dtest='%s' %s"
+                        .formatted(
+                                simulator.name(),
+                                hasExited ? "has failed" : "hangs",
+                                output,
+                                simulator.name(),
+                                String.join(" ", seeds)));
+            }
+        } finally {
+            process.destroyForcibly().onExit().join();
+            Directories.delete(scratch);
+        }
+    }
+
+    private static List<String> command(Simulator simulator, List<String> seeds, Path scratch) {
+        var command = new ArrayList<>(List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-ea",
+                "-Xmx1g",
+                "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1",
+                "-Djava.util.concurrent.ForkJoinPool.common.parallelism=4",
+                "-Djava.io.tmpdir=" + scratch,
+                "-Djunit.jupiter.execution.timeout.mode=disabled"));
+        command.addAll(seeds);
+        command.addAll(List.of("-cp", System.getProperty("java.class.path"), SoakSimulators.class.getName()));
+        command.addAll(List.of("io.aitta." + simulator.type(), simulator.method()));
+        return command;
+    }
+
+    /** Runs the tests of one simulator. The arguments are its class and its method. */
+    public static void main(String[] arguments) {
+        PostDiscoveryFilter byMethod = test -> FilterResult.includedIf(arguments[1].equals("*")
+                || test.getSource().orElse(null) instanceof MethodSource source
+                        && source.getMethodName().equals(arguments[1]));
+        var request = LauncherDiscoveryRequestBuilder.request()
+                .selectors(selectClass(arguments[0]))
+                .filters(byMethod)
+                .build();
+        var listener = new SummaryGeneratingListener();
+        LauncherFactory.create().execute(request, listener);
+        var summary = listener.getSummary();
+        var out = new PrintWriter(System.out, true);
+        summary.printFailuresTo(out, 50);
+        summary.printTo(out);
+        System.exit(summary.getTotalFailureCount() == 0 && summary.getTestsSucceededCount() > 0 ? 0 : 1);
+    }
+
+    /** Aborts the simulator that is running. */
+    @Override
+    public void close() {
+        thread.interrupt();
+        Uninterruptibles.joinUninterruptibly(thread);
+    }
+}

@@ -82,6 +82,9 @@ final class Cluster implements AutoCloseable {
     private final Links links = new Links();
     private final Map<NodeProcess, LoopDisk> disks = new HashMap<>();
 
+    /** See {@link #allowDelay}. */
+    private Duration allowedDelay = Duration.ZERO;
+
     /** Starts nothing yet. */
     Cluster(Plan plan, Path dataDir, Path logDir) {
         this.plan = plan;
@@ -93,6 +96,11 @@ final class Cluster implements AutoCloseable {
         for (int i = 1; i <= plan.nodes(); i++) {
             create();
         }
+    }
+
+    /** Extends the time limits for nodes to start, to stop and to agree, for a run that does not test their speed. */
+    void allowDelay(Duration delay) {
+        allowedDelay = delay;
     }
 
     /** Adds a node that is not started yet. */
@@ -309,17 +317,16 @@ final class Cluster implements AutoCloseable {
     }
 
     void awaitReady(List<NodeProcess> which) {
+        if (!allowedDelay.isZero()) {
+            Await.isSo(allowedDelay, () -> which.stream().allMatch(node -> !node.isAlive() || node.isReady()));
+        }
         which.forEach(NodeProcess::awaitReady);
     }
 
     /** Returns when every node sees all others as up, and all know the same topology. */
     void awaitWhole() {
-        awaitWhole(Duration.ofSeconds(30));
-    }
-
-    void awaitWhole(Duration limit) {
         awaitReady(nodes);
-        Await.until(() -> "all nodes know each other and one topology", limit, () -> {
+        Await.until(() -> "all nodes know each other and one topology", allowedDelay.plusSeconds(30), () -> {
             var views = nodes.stream().map(this::topologyOf).toList();
             return views.stream().allMatch(view -> view.isPresent() && allUp(view.get()))
                     && views.stream()
@@ -348,6 +355,11 @@ final class Cluster implements AutoCloseable {
 
     /** Sends SIGTERM, and returns when the process has exited by itself. Fails if its exit status is an error. */
     void stop(NodeProcess node) {
+        if (!allowedDelay.isZero()) {
+            node.resume();
+            ProcessHandle.of(node.pid()).ifPresent(ProcessHandle::destroy);
+            Await.isSo(allowedDelay, () -> !node.isAlive());
+        }
         node.stop();
     }
 

@@ -68,7 +68,7 @@ public final class Soak implements Callable<Integer> {
             names = "--simulators",
             paramLabel = "PERCENT",
             defaultValue = "25",
-            description = "The share of the time in which a simulator runs, from 0 to 100 (default: ${DEFAULT-VALUE}).")
+            description = "The simulators' share of one core's time, from 0 to 100 (default: ${DEFAULT-VALUE}).")
     private int simulatorPercent;
 
     @Option(
@@ -119,8 +119,11 @@ public final class Soak implements Callable<Integer> {
         var options = new SoakCluster.Options(time, round, rate, faults, seed);
         try (var simulators = new SoakSimulators(directory, simulatorPercent, seed, log);
                 var cluster = new SoakCluster(directory, options, log)) {
-            simulators.start();
-            log.check("the cluster", cluster::run);
+            log.check("the cluster", () -> {
+                cluster.start();
+                simulators.start();
+                cluster.run();
+            });
         }
         boolean hasPassed = log.conclude();
         if (hasPassed) {

@@ -39,7 +39,7 @@ final class SoakCluster implements AutoCloseable {
     private static final int PARTITIONS = 4;
     private static final int REDIS_CLIENTS = 2;
 
-    /** The limit of every wait. It is long, because a busy machine is not a finding. */
+    /** The limit of waits. It is long, because a busy machine is not a finding. */
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     private final Options options;
@@ -58,6 +58,7 @@ final class SoakCluster implements AutoCloseable {
         random = new Random(options.seed());
         cluster = new Cluster(
                 planOfChart(directory.resolve("build/values.yaml")), directory.resolve(DATA), directory.resolve("logs"));
+        cluster.allowDelay(TIMEOUT);
         survivor = cluster.node(1);
         samples = new SoakSamples(cluster, survivor, directory.resolve("samples.csv"));
         admin = AittaClient.builder()
@@ -76,17 +77,25 @@ final class SoakCluster implements AutoCloseable {
         jvm.addAll(List.of(values.get("javaOptions").asText().split(" +")));
         // MaxRAM sizes only the heap. The store would size itself by the memory of this machine.
         var store = new StoreSizing(memoryBytes, memoryBytes / 2, 2);
-        return Cluster.Plan.of(NODES)
+        var plan = Cluster.Plan.of(NODES)
                 .withCuttableLinks()
                 .withJvmOptions(jvm)
                 .with(
                         "aitta.store.block-cache=" + store.blockCacheBytes(),
                         "aitta.store.write-buffer=" + store.writeBufferBytes());
+        // By default the binlogs would grow to a share of this machine's disk, which takes longer than any run.
+        String retention = "aitta.replication.retention-size";
+        return ConfigFactory.defaultReference().hasPath(retention) ? plan.with(retention + "=16 MiB") : plan;
+    }
+
+    /** Returns when the nodes are ready. */
+    void start() {
+        cluster.start();
+        settle();
+        log.say("%d nodes are ready", NODES);
     }
 
     void run() {
-        cluster.start();
-        settle();
         createTable(LASTING_TABLE);
         applications.add(new SoakApplication(List.of(survivor), LASTING_TABLE, new Random(random.nextLong())));
         applications.add(new SoakApplication(cluster.nodes(), LASTING_TABLE, new Random(random.nextLong())));
@@ -104,6 +113,7 @@ final class SoakCluster implements AutoCloseable {
         log.check("the comparison of replicas", this::compareReplicas);
         log.say("%d histories were too entangled to judge", undecidedHistories);
         log.say("the largest classes in the heap of %s:%n%s", survivor, survivor.heapHistogram(10));
+        log.say("nodes have restarted by themselves %d times", cluster.restarts());
         for (var node : cluster.nodes()) {
             long errors = node.log().lines().filter(line -> line.contains(" ERROR ")).count();
             log.say("%s has logged %d errors", node, errors);
@@ -177,7 +187,7 @@ final class SoakCluster implements AutoCloseable {
     }
 
     private void settle() {
-        cluster.awaitWhole(TIMEOUT);
+        cluster.awaitWhole();
         new AdminCommands(cluster).awaitSettled();
     }
 

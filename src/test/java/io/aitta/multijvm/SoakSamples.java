@@ -42,7 +42,7 @@ final class SoakSamples {
         add("files", 8L * cluster.nodes().size(), () -> cluster.nodes().stream()
                 .mapToLong(node -> LiveFiles.countIn(node.dataDir()))
                 .sum());
-        add("disk_mib", 32L * cluster.nodes().size(), () -> cluster.nodes().stream()
+        add("disk_mib", 48L * cluster.nodes().size(), () -> cluster.nodes().stream()
                         .mapToLong(NodeProcess::diskBytes)
                         .sum()
                 >> 20);

@@ -57,7 +57,7 @@ final class SoakSimulators implements AutoCloseable {
     private final SoakLog log;
     private final Thread thread = new Thread(this::run, "simulators");
 
-    /** @param percent the share of the time in which a simulator runs; 0 for none */
+    /** @param percent their share of one core's time; 0 for none */
     SoakSimulators(Path directory, int percent, long seed, SoakLog log) {
         this.directory = directory.resolve("simulators");
         this.percent = percent;
@@ -79,9 +79,9 @@ final class SoakSimulators implements AutoCloseable {
         try {
             while (true) {
                 long begin = System.nanoTime();
-                run(order.get(runs % order.size()), 1 + random.nextInt(1_000_000_000));
+                var cpuTime = run(order.get(runs % order.size()), 1 + random.nextInt(1_000_000_000));
                 runs++;
-                TimeUnit.NANOSECONDS.sleep((System.nanoTime() - begin) * (100 - percent) / percent);
+                TimeUnit.NANOSECONDS.sleep(cpuTime.toNanos() * 100 / percent - (System.nanoTime() - begin));
             }
         } catch (InterruptedException over) {
             log.say("%d of the %d simulators have run, %d times in all", Math.min(runs, ALL.size()), ALL.size(), runs);
@@ -90,7 +90,8 @@ final class SoakSimulators implements AutoCloseable {
         }
     }
 
-    private void run(Simulator simulator, int seed) throws IOException, InterruptedException {
+    /** Returns the CPU time that the simulator has taken. */
+    private Duration run(Simulator simulator, int seed) throws IOException, InterruptedException {
         var scratch = Files.createDirectories(directory.resolve("scratch"));
         var output = directory.resolve(seed + ".log");
         var seeds = List.of("-Daitta.seeds.first=" + seed, "-Daitta.properties.seed=" + seed);
@@ -100,7 +101,12 @@ final class SoakSimulators implements AutoCloseable {
                 .redirectOutput(output.toFile())
                 .start();
         try {
-            boolean hasExited = process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            var cpuTime = Duration.ZERO;
+            long end = System.nanoTime() + TIMEOUT.toNanos();
+            while (!process.waitFor(500, TimeUnit.MILLISECONDS) && System.nanoTime() - end < 0) {
+                cpuTime = process.info().totalCpuDuration().orElse(cpuTime);
+            }
+            boolean hasExited = !process.isAlive();
             if (hasExited && process.exitValue() == 0) {
                 log.say("%s has passed from seed %d", simulator.name(), seed);
                 Files.delete(output);
@@ -113,6 +119,7 @@ final class SoakSimulators implements AutoCloseable {
                                 simulator.name(),
                                 String.join(" ", seeds)));
             }
+            return cpuTime;
         } finally {
             process.destroyForcibly().onExit().join();
             Directories.delete(scratch);

@@ -10,6 +10,7 @@ import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.storage.rocksdb.StoreSizing;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -133,8 +134,7 @@ final class SoakCluster implements AutoCloseable {
             recover();
         }
         cluster.closeClients();
-        admin.admin().dropTable(DropTableRequest.newBuilder().setName(table).build());
-        settle();
+        dropTable(table);
         String sample = samples.take(log.elapsed());
         double cores = (double) cpuTime().minus(cpuBefore).toMillis()
                 / log.elapsed().minus(begin).toMillis();
@@ -142,12 +142,42 @@ final class SoakCluster implements AutoCloseable {
     }
 
     private void createTable(String name) {
-        admin.admin()
-                .createTable(CreateTableRequest.newBuilder()
-                        .setName(name)
-                        .setPartitions(PARTITIONS)
-                        .build());
-        new AdminCommands(cluster).awaitSettled();
+        var request = CreateTableRequest.newBuilder().setName(name).setPartitions(PARTITIONS);
+        retry("table " + name + " is created", () -> {
+            if (!hasTable(name)) {
+                admin.admin().createTable(request.build());
+            }
+        });
+        settle();
+    }
+
+    private void dropTable(String name) {
+        var request = DropTableRequest.newBuilder().setName(name);
+        retry("table " + name + " is dropped", () -> {
+            if (hasTable(name)) {
+                admin.admin().dropTable(request.build());
+            }
+        });
+        settle();
+    }
+
+    private boolean hasTable(String name) {
+        return cluster.topology().getTablesList().stream()
+                .anyMatch(table -> table.getName().equals(name));
+    }
+
+    /** Repeats a step between the checks, whose requests may time out on a busy machine. */
+    private static void retry(String what, Runnable step) {
+        var lastFailure = new AtomicReference<Throwable>();
+        Await.until(() -> what + "; the last failure: " + lastFailure, TIMEOUT, () -> {
+            try {
+                step.run();
+                return true;
+            } catch (StatusRuntimeException | AssertionError failure) {
+                lastFailure.set(failure);
+                return false;
+            }
+        });
     }
 
     private void loadWithFaults(String table) {
@@ -188,7 +218,7 @@ final class SoakCluster implements AutoCloseable {
 
     private void settle() {
         cluster.awaitWhole();
-        new AdminCommands(cluster).awaitSettled();
+        retry("all replicas are in place", new AdminCommands(cluster)::awaitSettled);
     }
 
     private void compareReplicas() {

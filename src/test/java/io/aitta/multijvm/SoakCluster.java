@@ -77,7 +77,7 @@ final class SoakCluster implements AutoCloseable {
         var jvm = new ArrayList<>(List.of("-XX:MaxRAM=" + memoryBytes, "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError"));
         jvm.addAll(List.of(values.get("javaOptions").asText().split(" +")));
         // MaxRAM sizes only the heap. The store would size itself by the memory of this machine.
-        var store = new StoreSizing(memoryBytes, memoryBytes / 2, 2);
+        var store = new StoreSizing(memoryBytes, memoryBytes / 2);
         var plan = Cluster.Plan.of(NODES)
                 .withCuttableLinks()
                 .withJvmOptions(jvm)

@@ -24,7 +24,12 @@ public record Call(long deadlineNanos, RequestContext context, Reservation memor
 
     /** Creates a call without a memory reservation, and without an order relative to other calls. */
     public Call(long deadlineNanos, RequestContext context) {
-        this(deadlineNanos, context, Reservation.NONE, "", ThreadLocalRandom.current().nextInt());
+        this(
+                deadlineNanos,
+                context,
+                Reservation.NONE,
+                "",
+                ThreadLocalRandom.current().nextInt());
     }
 
     public Call chargedTo(Reservation reservation) {

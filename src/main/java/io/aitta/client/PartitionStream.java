@@ -35,10 +35,7 @@ public final class PartitionStream implements AutoCloseable {
         this.router = router;
         this.node = router.pick(request.getTable(), request.getPartition());
         this.stream = transport.open(
-                node,
-                BackupGrpc.getReadPartitionMethod(),
-                request,
-                new Transport.StreamObserver<BackupRecord>() {
+                node, BackupGrpc.getReadPartitionMethod(), request, new Transport.StreamObserver<BackupRecord>() {
                     @Override
                     public void next(BackupRecord record) {
                         router.stats().responded(node);

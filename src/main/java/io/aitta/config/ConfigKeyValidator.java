@@ -21,7 +21,8 @@ final class ConfigKeyValidator {
     private static final String ROOT = "aitta";
 
     private static final String BY_HEAP_BUDGET = "this memory is now a share of the heap";
-    private static final String BY_RETENTION = "aitta.replication.retention-size now limits the binlogs of the whole node";
+    private static final String BY_RETENTION =
+            "aitta.replication.retention-size now limits the binlogs of the whole node";
 
     /** Settings of release 0.1.0, and what has replaced them. Rejecting them would stop a rolling upgrade. */
     private static final Map<String, String> RETIRED = Map.of(

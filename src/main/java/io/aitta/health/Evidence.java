@@ -174,9 +174,8 @@ final class Evidence {
         reports.forEach((node, reached) -> {
             // The peers' sets are subsets of all candidates, so their sizes show which of them lack no node.
             if (running.contains(node) && (node.equals(self) || reached.size() < candidates)) {
-                running.stream()
-                        .filter(other -> !reached.contains(other))
-                        .forEach(other -> builder.add(node, other).add(other, node));
+                running.stream().filter(other -> !reached.contains(other)).forEach(other -> builder.add(node, other)
+                        .add(other, node));
             }
         });
         var links = builder.build();

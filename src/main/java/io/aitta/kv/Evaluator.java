@@ -98,7 +98,8 @@ public final class Evaluator {
     /** After this many loads in a row that did not help, a removal waits for the disk. */
     private static final int MAX_REMOVAL_LOADS = 2;
 
-    private static final Outcome DEFERRED = Outcome.newBuilder().setDeferred(true).build();
+    private static final Outcome DEFERRED =
+            Outcome.newBuilder().setDeferred(true).build();
 
     private static final Operation REMOVAL = Operation.newBuilder()
             .setRemoveExpired(RemoveExpiredOperation.newBuilder().setLimit(REMOVALS_AT_ONCE))

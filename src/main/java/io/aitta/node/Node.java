@@ -467,11 +467,13 @@ final class Node implements AutoCloseable {
                 store,
                 replicas,
                 new BinlogRetention(
-                        replicas, retentionBudget, sections.replica().retention().keepAge()),
+                        replicas,
+                        retentionBudget,
+                        sections.replica().retention().keepAge()),
                 sections.replica().checkpointInterval(),
                 Checkpointer.MAX_REPLAY_BYTES);
-        opened(view.subscribe(
-                topology -> topology.lastBackup().ifPresent(backup -> replicas.setLastBackup(backup.getStartedMillis()))));
+        opened(view.subscribe(topology ->
+                topology.lastBackup().ifPresent(backup -> replicas.setLastBackup(backup.getStartedMillis()))));
         replicas.pacer().start(system, store);
         opened(view.subscribe(topology -> replicas.setClusterVersion(topology.knownClusterVersion())));
         spawn(ExpirySweeper.create(replicas, routing.router(), sections.sweeper()), "expiry-sweeper");

@@ -189,8 +189,11 @@ final class NodeMeters {
     void ofRetention(LocalReplicas replicas) {
         gauge("aitta.binlog.budget.bytes", "Disk space that the binlogs may take", replicas, all -> all.retention()
                 .getBudgetBytes());
-        gauge("aitta.binlog.retained.bytes", "Size of the entries that the binlogs retain", replicas, all -> all.retention()
-                .getRetainedBytes());
+        gauge(
+                "aitta.binlog.retained.bytes",
+                "Size of the entries that the binlogs retain",
+                replicas,
+                all -> all.retention().getRetainedBytes());
         gauge(
                 "aitta.binlog.needed.bytes",
                 "Retained entries that replicas which lag, or the next incremental backup, still need",

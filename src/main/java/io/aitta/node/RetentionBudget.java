@@ -32,7 +32,8 @@ final class RetentionBudget implements LongSupplier {
         var capacity = journal.maxSegmentBytes();
         long allowed = Math.min(settings.configuredBytes(total, capacity.isEmpty()), capacity.orElse(Long.MAX_VALUE));
         bytes = journal.binlogs().isOnLocalDisk()
-                ? Math.min(allowed, RetentionSettings.affordableBytes(total, free, journal.segmentBytes(), reserveBytes))
+                ? Math.min(
+                        allowed, RetentionSettings.affordableBytes(total, free, journal.segmentBytes(), reserveBytes))
                 : allowed;
     }
 

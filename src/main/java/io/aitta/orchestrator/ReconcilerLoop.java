@@ -289,7 +289,9 @@ final class ReconcilerLoop {
             } else {
                 context.pipeToSelf(
                         shared.agents.perform(
-                                node, List.copyOf(steps.values()), timeoutOf(node).next()),
+                                node,
+                                List.copyOf(steps.values()),
+                                timeoutOf(node).next()),
                         (declined, failure) ->
                                 new OrchestratorMessage.Performed(node, failure == null ? declined : List.of()));
             }

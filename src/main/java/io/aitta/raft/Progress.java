@@ -124,7 +124,8 @@ final class Progress {
             }
             mode = Mode.REPLICATE;
             next = LogIndex.max(next, match.next());
-            // The peer may have much more than it has confirmed: the first message without entries names the log's base.
+            // The peer may have much more than it has confirmed: the first message without entries names the log's
+            // base.
             resumeAt = LogIndex.max(resumeAt, match.next());
         }
         if (!next.isAfter(match.next())) {

@@ -59,7 +59,10 @@ class ClusterCostIT {
                             .build());
         }
         var check = CheckClusterRequest.newBuilder().setBeforeRestart(true).build();
-        Await.until("the cluster is healthy", LIMIT, () -> admin(cluster).checkCluster(check).getFindingsCount() == 0);
+        Await.until(
+                "the cluster is healthy",
+                LIMIT,
+                () -> admin(cluster).checkCluster(check).getFindingsCount() == 0);
         Await.pass(WARM_UP);
         measureIdle(cluster.nodes());
         measureRepair(cluster);
@@ -77,7 +80,10 @@ class ClusterCostIT {
                     "%s is idle: it sends %.1f KiB/s, has %d threads and uses %.1f %% of a core; its topology has %d bytes",
                     node.id,
                     bytesPerSecond / 1024,
-                    Path.of("/proc", String.valueOf(node.pid()), "task").toFile().list().length,
+                    Path.of("/proc", String.valueOf(node.pid()), "task")
+                            .toFile()
+                            .list()
+                            .length,
                     after.get(i).cpu().minus(before.get(i).cpu()).toMillis() / seconds / 10,
                     Files.size(node.dataDir().resolve("topology.bin")));
             assertThat(bytesPerSecond).isPositive();

@@ -140,22 +140,25 @@ final class SoakApplication implements Load.Client {
             case LARGE_VALUE -> call(redis, "SET", tag + "large", "v".repeat(random.nextInt(LARGEST_VALUE_BYTES)));
             case SCAN -> call(redis, "SCAN", "0", "COUNT", "5");
             case SERVED_WAITER -> serveWaiter();
-            case ABANDONED_WAITER -> abandon(other -> {
-                call(other, "BLPOP", unique(), "0.01");
-                other.send("BLPOP", unique(), "0");
-                // Meanwhile the waiter reaches its primary.
-                call(redis, "SADD", tag + "set", member);
-            });
-            case ABANDONED_SUBSCRIBER -> abandon(other -> {
-                String channel = unique();
-                call(other, "SUBSCRIBE", channel);
-                call(redis, "PUBLISH", channel, member);
-            });
-            case ABANDONED_TRANSACTION -> abandon(other -> {
-                call(other, "WATCH", tag + "set");
-                call(other, "MULTI");
-                call(other, "SADD", tag + "set", member);
-            });
+            case ABANDONED_WAITER ->
+                abandon(other -> {
+                    call(other, "BLPOP", unique(), "0.01");
+                    other.send("BLPOP", unique(), "0");
+                    // Meanwhile the waiter reaches its primary.
+                    call(redis, "SADD", tag + "set", member);
+                });
+            case ABANDONED_SUBSCRIBER ->
+                abandon(other -> {
+                    String channel = unique();
+                    call(other, "SUBSCRIBE", channel);
+                    call(redis, "PUBLISH", channel, member);
+                });
+            case ABANDONED_TRANSACTION ->
+                abandon(other -> {
+                    call(other, "WATCH", tag + "set");
+                    call(other, "MULTI");
+                    call(other, "SADD", tag + "set", member);
+                });
             case ABANDONED_WATCH -> abandonWatch(tag);
         }
     }

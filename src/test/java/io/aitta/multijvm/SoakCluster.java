@@ -58,7 +58,9 @@ final class SoakCluster implements AutoCloseable {
         this.log = log;
         random = new Random(options.seed());
         cluster = new Cluster(
-                planOfChart(directory.resolve("build/values.yaml")), directory.resolve(DATA), directory.resolve("logs"));
+                planOfChart(directory.resolve("build/values.yaml")),
+                directory.resolve(DATA),
+                directory.resolve("logs"));
         cluster.allowDelay(TIMEOUT);
         survivor = cluster.node(1);
         samples = new SoakSamples(cluster, survivor, directory.resolve("samples.csv"));
@@ -116,7 +118,8 @@ final class SoakCluster implements AutoCloseable {
         log.say("the largest classes in the heap of %s:%n%s", survivor, survivor.heapHistogram(10));
         log.say("nodes have restarted by themselves %d times", cluster.restarts());
         for (var node : cluster.nodes()) {
-            long errors = node.log().lines().filter(line -> line.contains(" ERROR ")).count();
+            long errors =
+                    node.log().lines().filter(line -> line.contains(" ERROR ")).count();
             log.say("%s has logged %d errors", node, errors);
         }
     }
@@ -242,8 +245,8 @@ final class SoakCluster implements AutoCloseable {
         try {
             // The fields utime, stime, cutime and cstime of proc(5), in hundredths of a second.
             String[] fields = Files.readString(Path.of("/proc/self/stat")).split(" ");
-            return Duration.ofMillis(
-                    10 * Arrays.stream(fields, 13, 17).mapToLong(Long::parseLong).sum());
+            return Duration.ofMillis(10
+                    * Arrays.stream(fields, 13, 17).mapToLong(Long::parseLong).sum());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -42,10 +42,10 @@ final class SoakSamples {
         add("files", 8L * cluster.nodes().size(), () -> cluster.nodes().stream()
                 .mapToLong(node -> LiveFiles.countIn(node.dataDir()))
                 .sum());
-        add("disk_mib", 48L * cluster.nodes().size(), () -> cluster.nodes().stream()
-                        .mapToLong(NodeProcess::diskBytes)
-                        .sum()
-                >> 20);
+        add(
+                "disk_mib",
+                48L * cluster.nodes().size(),
+                () -> cluster.nodes().stream().mapToLong(NodeProcess::diskBytes).sum() >> 20);
     }
 
     private void add(String name, long tolerance, LongSupplier sample) {

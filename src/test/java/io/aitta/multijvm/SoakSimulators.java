@@ -43,7 +43,8 @@ final class SoakSimulators implements AutoCloseable {
             new Simulator("partition.routing.LaneSimulationTest", "keepsItsPromisesInEveryWorld"),
             new Simulator("storage.rocksdb.RowCacheTest", "readersAndRocksDbAgreeWithAModel"),
             new Simulator("storage.journal.SegmentFaultsTest", "theLogAgreesWithItsModelForManySeeds"),
-            new Simulator("topology.membership.SeedElectionTest", "whoeverStartsWhenAndWhateverIsSlowThereIsOneCluster"),
+            new Simulator(
+                    "topology.membership.SeedElectionTest", "whoeverStartsWhenAndWhateverIsSlowThereIsOneCluster"),
             new Simulator("storage.rocksdb.ApplyPropertyTest", "*"),
             new Simulator("kv.SemanticsPropertyTest", "*"),
             new Simulator("topology.balancer.PlannerPropertyTest", "*"));

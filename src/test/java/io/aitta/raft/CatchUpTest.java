@@ -108,7 +108,8 @@ class CatchUpTest {
 
     private List<LogIndex> reads() {
         return primary.effects.stream()
-                .filter(effect -> effect instanceof Effect.ReadLog read && read.peer().equals(C))
+                .filter(effect ->
+                        effect instanceof Effect.ReadLog read && read.peer().equals(C))
                 .map(effect -> ((Effect.ReadLog) effect).from())
                 .toList();
     }

@@ -141,14 +141,19 @@ final class ClusterCosts {
         epochBytes.accept(bytes.length);
         sent(Traffic.TOPOLOGY, orchestrator, bytes.length, peers);
         PartitionInfo meta = topology.partition(PartitionId.META).orElseThrow();
-        sent(Traffic.META, meta.preferredPrimary(), bytes.length, meta.replicas().size() - 1);
+        sent(
+                Traffic.META,
+                meta.preferredPrimary(),
+                bytes.length,
+                meta.replicas().size() - 1);
         publishedBySecond.merge(nowNanos / (1_000 * Plan.MS), (long) bytes.length * peers, Long::sum);
     }
 
     <T> T time(Work kind, Supplier<T> action) {
         long begun = THREADS.getCurrentThreadCpuTime();
         T result = action.get();
-        work.computeIfAbsent(kind, any -> new LongSummaryStatistics()).accept(THREADS.getCurrentThreadCpuTime() - begun);
+        work.computeIfAbsent(kind, any -> new LongSummaryStatistics())
+                .accept(THREADS.getCurrentThreadCpuTime() - begun);
         return result;
     }
 
@@ -187,9 +192,10 @@ final class ClusterCosts {
         var text = new StringBuilder(String.format(
                 "  %d epochs of %.0f bytes; at most %.1f MiB were published in one second%n",
                 epochBytes.getCount(), epochBytes.getAverage(), peakPublishedBytes() / 1048576.0));
-        traffic.keySet().forEach(kind -> text.append(String.format(
-                "  %-10s busiest node: %8d messages, %10.1f KiB%n",
-                kind, busiest(kind).getCount(), busiest(kind).getSum() / 1024.0)));
+        traffic.keySet()
+                .forEach(kind -> text.append(String.format(
+                        "  %-10s busiest node: %8d messages, %10.1f KiB%n",
+                        kind, busiest(kind).getCount(), busiest(kind).getSum() / 1024.0)));
         work.forEach((kind, runs) -> text.append(String.format(
                 "  %-10s CPU time: %8d runs, %8.0f ms in all, the longest %.0f ms%n",
                 kind, runs.getCount(), runs.getSum() / 1e6, runs.getMax() / 1e6)));

@@ -161,9 +161,7 @@ class ClusterScaleTest {
         assertThat(costs.busiest(Traffic.HEARTBEATS).getCount())
                 .as("a node tells each peer a few times about each change")
                 .isLessThanOrEqualTo(20L * (changedNodes + 2) * nodes);
-        assertThat(costs.of(Work.PLANS).getCount())
-                .as("plans are reused")
-                .isLessThanOrEqualTo(30 + 8L * changedNodes);
+        assertThat(costs.of(Work.PLANS).getCount()).as("plans are reused").isLessThanOrEqualTo(30 + 8L * changedNodes);
     }
 
     private void print(String format, Object... values) {

@@ -168,8 +168,8 @@ final class ClusterSimulation {
 
     /** Like {@link #run}, and nodes also lose their disks. Returns how often one has rejoined. */
     static int runWithLostDisks(long seed, int partitions) {
-        var world =
-                new ClusterSimulation(new SplittableRandom(seed), 300 * Plan.MS, true, ClusterBug.NONE, partitions, null);
+        var world = new ClusterSimulation(
+                new SplittableRandom(seed), 300 * Plan.MS, true, ClusterBug.NONE, partitions, null);
         world.begin();
         world.trouble.begin();
         world.every(1_000 * Plan.MS, () -> {

@@ -49,7 +49,8 @@ final class SimControlPlane {
         }
         for (PrimaryReport report : news) {
             PrimaryReport known = reports.get(report.partition());
-            if (known == null || report.primary().term().isNewerThan(known.primary().term())) {
+            if (known == null
+                    || report.primary().term().isNewerThan(known.primary().term())) {
                 reports.put(report.partition(), report);
                 costs.sentReport(report.primary().node(), report);
             }

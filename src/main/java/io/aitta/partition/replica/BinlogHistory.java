@@ -77,8 +77,7 @@ final class BinlogHistory implements ChangeLog.Source {
 
     /** All entries of the Raft log from an index on. Call it on the thread that owns the log. */
     CompletionStage<List<Entry>> readAll(RaftLog log, LogIndex from) {
-        return readAll(
-                from.value() - 1, log.lastIndex().value(), log.lastTerm().value(), new ArrayList<>());
+        return readAll(from.value() - 1, log.lastIndex().value(), log.lastTerm().value(), new ArrayList<>());
     }
 
     private CompletionStage<List<Entry>> readAll(long after, long lastIndex, long lastTerm, List<Entry> found) {

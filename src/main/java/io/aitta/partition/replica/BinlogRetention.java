@@ -41,7 +41,8 @@ public class BinlogRetention {
     private record Reader(String name, long neededAfter) {}
 
     /** @param readers those whose next entry is still retained */
-    private record Binlog(LocalReplica replica, Input.StoreFlushed flushed, List<Reader> readers, RetentionPlan.Log log) {}
+    private record Binlog(
+            LocalReplica replica, Input.StoreFlushed flushed, List<Reader> readers, RetentionPlan.Log log) {}
 
     private final LocalReplicas replicas;
     private final LongSupplier budgetBytes;
@@ -94,14 +95,14 @@ public class BinlogRetention {
     private Binlog binlogOf(LocalReplica replica, Input.StoreFlushed flushed) {
         var history = replica.history;
         var readers = new ArrayList<Reader>();
-        replica.laggingPeers.forEach((node, index) -> readers.add(new Reader("the replica on node " + node, index.value())));
+        replica.laggingPeers.forEach(
+                (node, index) -> readers.add(new Reader("the replica on node " + node, index.value())));
         if (replicas.lastBackupMillis > 0 && !replica.id().equals(PartitionId.META)) {
             history.indexBeforeTime(replicas.lastBackupMillis)
                     .ifPresent(index -> readers.add(new Reader("the next incremental backup", index)));
         }
         readers.removeIf(reader -> reader.neededAfter() < history.keptAfter());
-        long neededAfter =
-                readers.stream().mapToLong(Reader::neededAfter).min().orElse(Long.MAX_VALUE);
+        long neededAfter = readers.stream().mapToLong(Reader::neededAfter).min().orElse(Long.MAX_VALUE);
         var log = new RetentionPlan.Log(history.chunks(), flushed.index().value(), neededAfter);
         return new Binlog(replica, flushed, readers, log);
     }
@@ -141,7 +142,8 @@ public class BinlogRetention {
      */
     static long snapshotHistoryAfter(History history, long index, long snapshotBytes, long backupMillis) {
         long forWatches = history.indexBefore(index, SNAPSHOT_HISTORY_BYTES);
-        long forBackup = backupMillis > 0 ? history.indexBeforeTime(backupMillis).orElse(index) : index;
+        long forBackup =
+                backupMillis > 0 ? history.indexBeforeTime(backupMillis).orElse(index) : index;
         boolean isAffordable = forBackup >= history.indexBefore(index, Math.max(SMALL_LAG_BYTES, snapshotBytes));
         return isAffordable ? Math.min(forWatches, forBackup) : forWatches;
     }
@@ -159,7 +161,8 @@ public class BinlogRetention {
             var slowest = binlog.readers().stream()
                     .filter(reader -> reader.neededAfter() >= log.keptAfter())
                     .min(Comparator.comparingLong(Reader::neededAfter));
-            long needed = slowest.map(reader -> log.bytesAfter(reader.neededAfter())).orElse(0L);
+            long needed =
+                    slowest.map(reader -> log.bytesAfter(reader.neededAfter())).orElse(0L);
             report.setNeededBytes(report.getNeededBytes() + needed);
             if (needed > mostNeeded) {
                 mostNeeded = needed;

@@ -52,7 +52,8 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private final Set<LocalReplica> inFlight = new HashSet<>();
 
-    // No replica needs another check until LocalReplicas.changes() differs from the first, or the time reaches the second.
+    // No replica needs another check until LocalReplicas.changes() differs from the first, or the time reaches the
+    // second.
     private long checkedChanges = -1;
     private long earliestExpiryMillis;
 

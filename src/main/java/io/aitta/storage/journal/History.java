@@ -184,7 +184,8 @@ public final class History {
     synchronized void install(BinlogEvent.SnapshotInstalled snapshot, boolean isTrusted, boolean logContinues) {
         long index = snapshot.index().value();
         long term = snapshot.term().value();
-        // If the own history stays, so do the fetched chunks until the next append, which then begins a new chunk after them.
+        // If the own history stays, so do the fetched chunks until the next append, which then begins a new chunk after
+        // them.
         if (!logContinues && !(isTrusted && has(chunks, index, term))) {
             chunks.clear();
             if (has(fetched, index, term)) {

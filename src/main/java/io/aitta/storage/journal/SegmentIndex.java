@@ -270,7 +270,8 @@ final class SegmentIndex {
         }
     }
 
-    // ---- index files; only for the thread that changes the index -------------------------------------------------------
+    // ---- index files; only for the thread that changes the index
+    // -------------------------------------------------------
 
     private Unfiled unfiled(int slot) {
         return unfiled.computeIfAbsent(slot, unused -> new Unfiled(new ArrayList<>(), new ArrayList<>()));
@@ -280,7 +281,8 @@ final class SegmentIndex {
     Contents contentsOf(int slot) {
         var runs = unfiled(slot)
                 .liveRuns()
-                .map(owned -> new EventRun(owned.persistenceId(), owned.run().first, owned.run().count, owned.run().bytes));
+                .map(owned ->
+                        new EventRun(owned.persistenceId(), owned.run().first, owned.run().count, owned.run().bytes));
         return new Contents(unfiled(slot).records(), runs.toList());
     }
 

@@ -397,7 +397,8 @@ final class SegmentLog implements BinlogReader {
         int slot = slotOf(segment.number);
         Path path = indexPathOf(segment.number);
         try {
-            segment.indexedBy(SegmentIndexFile.write(disk, path, segment, index.contentsOf(slot), index.locationsOf(slot)));
+            segment.indexedBy(
+                    SegmentIndexFile.write(disk, path, segment, index.contentsOf(slot), index.locationsOf(slot)));
         } catch (IOException e) {
             LOG.warn("The index file {} cannot be written yet: {}", path, e.toString());
         }

@@ -223,7 +223,8 @@ class CachedRows {
                 missing.add(key);
             }
         }
-        var rocks = new RocksRows(engine, engine.newest(), at.active.applyState().getDataId());
+        var rocks =
+                new RocksRows(engine, engine.newest(), at.active.applyState().getDataId());
         if (rocks.readsOnlyCaches && missing.size() > 1 && at.epoch == BYPASS) {
             // The rows would be read one by one, and an entry may be written through between two of them.
             return Optional.empty();

@@ -62,7 +62,10 @@ final class RowSnapshot implements AutoCloseable {
         this.engine = engine;
         this.sequence = sequence;
         bound.put(0, RowKeys.APPLY_STATES.to());
-        options = new ReadOptions().setIterateUpperBound(end).setFillCache(fillsCache).setSnapshot(sequence);
+        options = new ReadOptions()
+                .setIterateUpperBound(end)
+                .setFillCache(fillsCache)
+                .setSnapshot(sequence);
         rows = engine.db().newIterator(options);
         try {
             byte[] applyStateKey = RowKeys.applyState(partition);

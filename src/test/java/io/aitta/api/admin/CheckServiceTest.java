@@ -465,8 +465,9 @@ class CheckServiceTest {
         nodes.report(new NodeId("n002"), report -> report.getRetentionBuilder().setNeededBytes(9 * GIB));
         assertThat(onlyFinding().getKind()).isEqualTo(CheckKind.CHECK_KIND_RETENTION);
         assertThat(onlyFinding().getMessage())
-                .startsWith("node n002 may retain 10,240 MiB of binlog, and readers still need 9,216 MiB, most of all the"
-                        + " next incremental backup (partition users/0).");
+                .startsWith(
+                        "node n002 may retain 10,240 MiB of binlog, and readers still need 9,216 MiB, most of all the"
+                                + " next incremental backup (partition users/0).");
         assertThat(beforeRestart()).isEmpty();
     }
 

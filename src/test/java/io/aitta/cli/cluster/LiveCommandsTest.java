@@ -213,7 +213,8 @@ class LiveCommandsTest extends SingleNodeFixture {
                 users          3  0-0    -     -     active       7  n1              100  n2 -12, n3                           -
                 users          3  0-0    -     -     slowdown     7  n1       1000000000  n2 silent, n3 failed, (n4) snapshot  #12
                 """);
-        var receiving = away.getReplicas(3).getState().toBuilder().setReceivedBytes(400).setSnapshotBytes(1_000);
+        var receiving =
+                away.getReplicas(3).getState().toBuilder().setReceivedBytes(400).setSnapshotBytes(1_000);
         assertThat(TopologyReport.state(receiving.build())).isEqualTo("snapshot 40 %");
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "partition", "list", "--live").out());

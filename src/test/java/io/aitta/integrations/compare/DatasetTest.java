@@ -24,7 +24,8 @@ class DatasetTest {
     void keysAreDistinctAndHaveTheStatedSize() {
         assertThat(LongStream.range(0, 6_000).mapToObj(DATASET::key)).doesNotHaveDuplicates();
         long bytes = LongStream.range(0, DATASET.keys())
-                .map(number -> DATASET.key(number).size() + Dataset.value(number).size())
+                .map(number ->
+                        DATASET.key(number).size() + Dataset.value(number).size())
                 .sum();
         assertThat(bytes).isEqualTo(DATASET.keys() * Dataset.ENTRY_BYTES);
     }

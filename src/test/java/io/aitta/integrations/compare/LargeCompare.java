@@ -109,7 +109,9 @@ final class LargeCompare implements Callable<Integer> {
             }
         }
         var measured = report().measurements();
-        return systems.stream().allMatch(system -> measured.containsKey(system) && measured.get(system).complete())
+        return systems.stream()
+                        .allMatch(system -> measured.containsKey(system)
+                                && measured.get(system).complete())
                 ? 0
                 : 1;
     }

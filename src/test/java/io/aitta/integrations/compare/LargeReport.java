@@ -56,11 +56,9 @@ record LargeReport(Map<Contender, LargeMeasurement> measurements) {
                 measured -> format("%s%.0f s", measured.settled() ? "" : "more than ", measured.compactionSeconds()),
                 "");
         for (Load load : Load.values()) {
-            row(
-                    text,
-                    load.label,
-                    measured -> measured.results().get(load).text(),
-                    ratio(measured -> measured.results().get(load).perSecond()));
+            row(text, load.label, measured -> measured.results().get(load).text(), ratio(measured -> measured.results()
+                    .get(load)
+                    .perSecond()));
         }
         for (Load load : Load.values()) {
             row(

@@ -61,7 +61,10 @@ record LargeTrial(Contender contender, Server server, Servers servers, Dataset d
         long otherBytes = bytesOf(servers.directory(0).toFile(), name -> !name.endsWith(".sst"));
         System.err.printf(
                 "%s: loaded %,d keys in %.0f s, with %d s of CPU time%n",
-                contender, keys, seconds(begin, loaded), cpuTime().minus(cpuTimeBefore).toSeconds());
+                contender,
+                keys,
+                seconds(begin, loaded),
+                cpuTime().minus(cpuTimeBefore).toSeconds());
 
         var results = new EnumMap<Load, Result>(Load.class);
         var diskBytes = new EnumMap<Load, Long>(Load.class);
@@ -75,7 +78,8 @@ record LargeTrial(Contender contender, Server server, Servers servers, Dataset d
                 results.put(load, new Result(report.perSecond(), latencies.p50(), latencies.p99()));
                 diskBytes.put(load, (bytesReadFromDisk() - readBefore) / report.operations());
                 System.err.printf(
-                        "%s: %-24s %s%n", contender, load.label, results.get(load).text());
+                        "%s: %-24s %s%n",
+                        contender, load.label, results.get(load).text());
             }
         }
         return new LargeMeasurement(

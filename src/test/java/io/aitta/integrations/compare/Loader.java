@@ -83,7 +83,8 @@ final class Loader implements Closeable {
                         100 * next.get() / keys,
                         (next.get() - before) * Dataset.ENTRY_BYTES / 1e6 / PROGRESS_INTERVAL.toSeconds());
             } catch (ExecutionException e) {
-                throw new IllegalStateException("loading failed: " + e.getCause().getMessage(), e);
+                throw new IllegalStateException(
+                        "loading failed: " + e.getCause().getMessage(), e);
             }
         }
     }

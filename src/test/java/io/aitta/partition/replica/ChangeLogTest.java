@@ -286,7 +286,9 @@ class ChangeLogTest {
             assertThat(binlog.reads).isLessThan(25);
             binlog.reads = 0;
             assertThat(binlog.page(page.lookedAtTo())).isPresent();
-            assertThat(binlog.reads).as("the next entry may follow rows without entries").isBetween(1, 2);
+            assertThat(binlog.reads)
+                    .as("the next entry may follow rows without entries")
+                    .isBetween(1, 2);
         }
         assertThat(binlog.all(0)).hasSize((int) last);
     }

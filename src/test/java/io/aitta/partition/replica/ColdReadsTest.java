@@ -123,8 +123,8 @@ class ColdReadsTest extends LiveGroup {
                 end
                 return sum""";
         var eval = command("evalsha", "sha", 0).toBuilder()
-                .setScript(Scripts.of(ByteString.copyFromUtf8(source)).toBuilder()
-                        .setCallerMayWrite(true));
+                .setScript(
+                        Scripts.of(ByteString.copyFromUtf8(source)).toBuilder().setCallerMayWrite(true));
 
         var reply = loadUntil(send(1, Commands.write(Commands.request(eval.build()))));
 
@@ -179,9 +179,7 @@ class ColdReadsTest extends LiveGroup {
             mostTasks = Math.max(mostTasks, ioTasks.size());
         }
         assertThat(mostTasks).isEqualTo(19);
-        return loadUntil(response).outcomes().stream()
-                .map(GetOutcome::getRedis)
-                .toList();
+        return loadUntil(response).outcomes().stream().map(GetOutcome::getRedis).toList();
     }
 
     private void writeCold(List<byte[]> writes) {

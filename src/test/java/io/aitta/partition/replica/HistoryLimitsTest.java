@@ -61,7 +61,9 @@ class HistoryLimitsTest extends LiveGroup {
         n1.replicas.setClusterVersion(1);
         budgetBytes = 1 << 30;
         checkpoint();
-        assertThat(n1.replicas.retention().getBudgetBytes()).as("while a rollback is possible").isEqualTo(256 * MIB);
+        assertThat(n1.replicas.retention().getBudgetBytes())
+                .as("while a rollback is possible")
+                .isEqualTo(256 * MIB);
     }
 
     @Test
@@ -101,7 +103,8 @@ class HistoryLimitsTest extends LiveGroup {
         var replica = n1.replicas.get(P);
         var applied = replica.store().applyState();
         n1.store.flush();
-        var flushed = new Input.StoreFlushed(new LogIndex(applied.getAppliedIndex()), new Term(applied.getAppliedTerm()));
+        var flushed =
+                new Input.StoreFlushed(new LogIndex(applied.getAppliedIndex()), new Term(applied.getAppliedTerm()));
         retention.plan(Map.of(replica, flushed)).forEach(LocalReplica::decide);
         // This write follows the checkpoint and its purge, and a full disk accepts it.
         n1.write(P, Operations.removeExpired(1));

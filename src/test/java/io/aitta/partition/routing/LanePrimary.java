@@ -217,7 +217,8 @@ final class LanePrimary {
         var tags = attempt.tags();
         if (world.planted == LaneBug.DEFERRED_WRITE_IS_OVERTAKEN) {
             tags = IntStream.range(0, tags.size())
-                    .mapToObj(i -> Deferral.tag(i, Deferral.mayDefer(attempt.tags().get(i))))
+                    .mapToObj(i ->
+                            Deferral.tag(i, Deferral.mayDefer(attempt.tags().get(i))))
                     .toList();
         }
         return new Evaluator.Request(stamp, operations, tags);

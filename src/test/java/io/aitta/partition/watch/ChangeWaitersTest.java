@@ -19,7 +19,8 @@ class ChangeWaitersTest {
     void theRecentChangesOfAllWatchedPartitionsHaveOneLimit() {
         var share = new HeapPool(2 * LIMIT);
         var pool = share.part(LIMIT);
-        var partitions = Stream.generate(() -> new ChangeWaiters(pool)).limit(100).toList();
+        var partitions =
+                Stream.generate(() -> new ChangeWaiters(pool)).limit(100).toList();
         var change = Change.newBuilder().setKey(ByteString.copyFrom(new byte[100_000]));
         var entry = new Changed(1, StoredChanges.newBuilder().addChanges(change).build());
         for (var partition : partitions) {

@@ -50,7 +50,9 @@ class SegmentScaleTest {
                     cpuSeconds,
                     heap / 1048576.0,
                     (System.nanoTime() - begun) / 1_000_000);
-            assertThat(heap).as("only the newest segments take heap for each row").isLessThan(8 << 20);
+            assertThat(heap)
+                    .as("only the newest segments take heap for each row")
+                    .isLessThan(8 << 20);
             assertThat(cpuSeconds).isLessThan(10.0 * (BYTES >> 30));
         }
     }

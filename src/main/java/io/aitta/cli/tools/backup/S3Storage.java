@@ -54,8 +54,10 @@ final class S3Storage implements BackupStorage {
 
     private final S3Client s3;
     private final String bucket;
-    private final ExecutorService transfers = Executors.newCachedThreadPool(
-            new ThreadFactoryBuilder().setNameFormat("aitta-s3-%d").setDaemon(true).build());
+    private final ExecutorService transfers = Executors.newCachedThreadPool(new ThreadFactoryBuilder()
+            .setNameFormat("aitta-s3-%d")
+            .setDaemon(true)
+            .build());
 
     /** Empty, or ends with a slash. */
     private final String prefix;

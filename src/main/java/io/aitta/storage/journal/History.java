@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * The entries that a binlog retains, as a sparse index of its rows. All readers find their entries by it: a restart, a replica
@@ -27,7 +28,7 @@ public final class History {
     /** A checkpoint lists all chunks, and must fit into one row. Only thousands of terms lead to this many. */
     public static final int MAX_CHUNKS = 10_000;
 
-    /** A new chunk may grow to 1/N of the history. */
+    /** A new chunk may grow to 1/N of the history, including the part that was fetched with a snapshot. */
     private static final int CHUNKS_PER_HISTORY = 16;
 
     /** What a row takes in the journal beyond {@link Entry#size}: its header, with the ids of its binlog and its writer. */
@@ -56,8 +57,9 @@ public final class History {
 
     private void sizeNextChunk() {
         if (mayHaveLargeChunks) {
-            long bytes =
-                    chunks.values().stream().mapToLong(HistoryChunk::getBytes).sum();
+            long bytes = Stream.concat(chunks.values().stream(), fetched.values().stream())
+                    .mapToLong(HistoryChunk::getBytes)
+                    .sum();
             maxChunkBytes = Math.max(CHUNK_BYTES, bytes / CHUNKS_PER_HISTORY);
         }
     }

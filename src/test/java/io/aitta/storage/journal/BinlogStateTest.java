@@ -4,12 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.NodeId;
 import io.aitta.proto.record.v1.DurableState;
 import io.aitta.proto.record.v1.RowAt;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
 import io.aitta.raft.LogIndex;
+import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -30,6 +32,20 @@ class BinlogStateTest {
         assertThat(BinlogCodec.encode(state)).hasSizeLessThan(10_000);
         assertThat(state.history().keptAfter()).isZero();
         assertThat(state.history().indexBefore(1_000_000, 10_000_000_000L)).isBetween(899_000L, 901_000L);
+    }
+
+    /** The replica takes a checkpoint every few megabytes meanwhile, and retains at most {@link History#MAX_CHUNKS}. */
+    @Test
+    void theHistoryThatComesWithASnapshotHasLargeChunksToo() {
+        int entries = 50_000;
+        state.history().allowLargeChunks();
+        for (int i = 1; i <= entries; i++) {
+            state.evolve(new BinlogEvent.HistoryFetched(List.of(new Entry(new LogIndex(i), TERM, BATCH))));
+        }
+        assertThat(BinlogCodec.encode(state).length).isLessThan(10_000);
+        state.evolve(
+                new BinlogEvent.SnapshotInstalled(new LogIndex(entries), TERM, Membership.ofVoters(new NodeId("n1"))));
+        assertThat(state.history().keptAfter()).isZero();
     }
 
     @Test

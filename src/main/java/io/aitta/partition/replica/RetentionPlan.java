@@ -10,11 +10,19 @@ import java.util.PriorityQueue;
 /**
  * The retention rule: which chunks of a node's binlogs are removed, so that the rest fits into one budget. The oldest chunks
  * go first, whatever their partition, because the binlogs share segment files, which are freed oldest first. Chunks that a
- * known reader needs go only when no others are left. Not thread-safe.
+ * known reader needs go only when no others are left, and then from the largest binlog. Otherwise a busy partition would cost
+ * the replicas of all quiet ones a snapshot each, although their entries free hardly any space. Not thread-safe.
  */
 final class RetentionPlan {
-    /** Entries of this age count as needed: watches and replicas that keep up are about to read them. */
-    private static final Duration RECENT = Duration.ofMinutes(1);
+    /** Watches and replicas that keep up are about to read the entries of up to this age. */
+    private static final Duration RECENT_AGE = Duration.ofMinutes(1);
+
+    /** Why a chunk is retained, in the order of removal. */
+    private enum Need {
+        NONE,
+        KNOWN_READER,
+        RECENT
+    }
 
     /** One binlog, and how much of it the plan removes. */
     static final class Log {
@@ -22,6 +30,8 @@ final class RetentionPlan {
         private final long flushed;
         private final long neededAfter;
         private int removed;
+        /** The size in the journal of the retained chunks. */
+        private long bytes;
 
         /**
          * @param flushed the store is durable up to this entry; later entries are never removed
@@ -31,6 +41,7 @@ final class RetentionPlan {
             this.chunks = chunks;
             this.flushed = flushed;
             this.neededAfter = neededAfter;
+            this.bytes = bytesAfter(0);
         }
 
         /** The index after which entries are retained; 0 for an empty history, which a snapshot may be about to fill. */
@@ -61,8 +72,19 @@ final class RetentionPlan {
             return oldest().hasSeenMillis() ? nowMillis - oldest().getSeenMillis() : 0;
         }
 
-        private boolean isOldestNeeded(long nowMillis) {
-            return oldest().getLastIndex() > neededAfter || ageOfOldest(nowMillis) < RECENT.toMillis();
+        private Need needOfOldest(long nowMillis) {
+            if (ageOfOldest(nowMillis) < RECENT_AGE.toMillis()) {
+                return Need.RECENT;
+            }
+            return oldest().getLastIndex() > neededAfter ? Need.KNOWN_READER : Need.NONE;
+        }
+
+        /** Returns the size of the removed chunk in the journal. */
+        private long removeOldest() {
+            long freed = History.journalBytes(oldest());
+            removed++;
+            bytes -= freed;
+            return freed;
         }
     }
 
@@ -70,24 +92,24 @@ final class RetentionPlan {
 
     /** Removes the chunks that are older than {@code keepAge}, and then as many as the budget requires and the store allows. */
     static void trim(List<Log> logs, long budgetBytes, Duration keepAge, long nowMillis) {
-        var removable = new PriorityQueue<>(Comparator.comparing((Log log) -> log.isOldestNeeded(nowMillis))
-                .thenComparingLong(log -> -log.ageOfOldest(nowMillis)));
+        var removable = new PriorityQueue<>(Comparator.comparing((Log log) -> log.needOfOldest(nowMillis))
+                .thenComparingLong(
+                        log -> log.needOfOldest(nowMillis) == Need.NONE ? -log.ageOfOldest(nowMillis) : -log.bytes));
         long bytes = 0;
         for (var log : logs) {
             while (log.mayRemoveOldest()
                     && (log.ageOfOldest(nowMillis) > keepAge.toMillis()
                             || log.chunks.size() - log.removed > History.MAX_CHUNKS)) {
-                log.removed++;
+                log.removeOldest();
             }
-            bytes += log.bytesAfter(0);
+            bytes += log.bytes;
             if (log.mayRemoveOldest()) {
                 removable.add(log);
             }
         }
         while (bytes > budgetBytes && !removable.isEmpty()) {
             var log = removable.poll();
-            bytes -= History.journalBytes(log.oldest());
-            log.removed++;
+            bytes -= log.removeOldest();
             if (log.mayRemoveOldest()) {
                 removable.add(log);
             }

@@ -56,6 +56,18 @@ class RetentionPlanTest {
     }
 
     @Test
+    void aBusyPartitionLosesItsReaderBeforeQuietOnesDo() {
+        assertThat(keptAfter(6 * MIB, log(0, 1), log(0, 2), log(0, 3, 4, 5, 6, 7, 8)))
+                .containsExactly(0L, 0L, 2L);
+    }
+
+    @Test
+    void aBurstOfWritesDoesNotTakeTheNewestEntriesOfAQuietPartition() {
+        assertThat(keptAfter(3 * MIB, log(NOBODY, 100), log(NOBODY, 100, 100, 100, 100)))
+                .containsExactly(0L, 2L);
+    }
+
+    @Test
     void theNewestEntriesOutlastThoseOfAReaderThatIsFarBehind() {
         assertThat(keptAfter(2 * MIB, log(0, 1, 2), log(NOBODY, 3, 100))).containsExactly(1L, 1L);
     }

@@ -185,6 +185,7 @@ public final class Evaluator {
     private boolean mayHoldCollections;
     private Optional<Following> following;
     private IntSupplier clusterVersion = () -> 0;
+    private BooleanSupplier announcesExpired = () -> false;
 
     private Optional<String> growthRejection = Optional.empty();
 
@@ -387,6 +388,12 @@ public final class Evaluator {
         return this;
     }
 
+    /** @param announces whether the table publishes the keyspace event {@code expired} now; asked for each entry */
+    public Evaluator announcingExpired(BooleanSupplier announces) {
+        announcesExpired = announces;
+        return this;
+    }
+
     /** Without this, every operation waits for its rows. */
     public Evaluator deferring(Deferral coldOperations) {
         deferral = coldOperations;
@@ -492,6 +499,7 @@ public final class Evaluator {
             }
             rows.rejectGrowth(growthRejection);
             keys.countSubscribersWith(subscribers);
+            keys.announceExpired(announcesExpired.getAsBoolean());
             keys.startFollowingAt(following, clusterVersion.getAsInt());
             position++;
             if (removals == null) {

@@ -65,6 +65,7 @@ public final class KeySpace {
     private boolean isReadOnly;
     private boolean ignoresExpiry;
     private boolean isTrial;
+    private boolean announcesExpired;
 
     /** Whether the current operation has left out optional work, because its rows are not in memory. */
     private boolean hasYielded;
@@ -291,7 +292,7 @@ public final class KeySpace {
     public void put(ByteString key, ByteString value, long expiresAtMillis, String event) {
         var change =
                 change(Change.Kind.SET, key).setEvent(event).setValue(value).setExpiresAtMillis(expiresAtMillis);
-        if (mayHoldCollections || expiresAtMillis != 0 || key.equals(cachedKey)) {
+        if (mayHoldCollections || expiresAtMillis != 0 || announcesExpired) {
             row(key).ifPresent(old -> overwrite(old, change));
         }
         if (value.size() > Chunks.MAX_UNCHUNKED) {
@@ -306,7 +307,7 @@ public final class KeySpace {
      * change would have the same version, and a watcher that skips repeated versions would miss the new value.
      */
     private void overwrite(StoredValue old, Change.Builder change) {
-        change.setReplacesExpired(Expiry.hasPassed(old.getExpiresAtMillis(), nowMillis()));
+        change.setReplacesExpired(announcesExpired && Expiry.hasPassed(old.getExpiresAtMillis(), nowMillis()));
         dropFields(old, replaceExpiry(old, change));
     }
 
@@ -605,6 +606,11 @@ public final class KeySpace {
     void startFollowingAt(Optional<Following> following, int clusterVersion) {
         followingAtStart = following;
         obeysLegacyKey = !Feature.FOLLOWING_STATE.isEnabledAt(clusterVersion);
+    }
+
+    /** @param announces whether the table publishes the keyspace event {@code expired}. Every set then reads the old row */
+    void announceExpired(boolean announces) {
+        announcesExpired = announces;
     }
 
     void countSubscribersWith(ToIntFunction<Publication> counter) {

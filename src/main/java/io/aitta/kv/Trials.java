@@ -18,10 +18,11 @@ import java.util.function.LongSupplier;
  * declare its rows. A trial ends early if it is slow, or needs more memory than a small request gets.
  *
  * @param applied the state of the replica
+ * @param announcesExpired see {@link Evaluator#announcingExpired}
  * @param nowMillis the time by which keys expire
  * @param nanos a monotonic clock
  */
-public record Trials(ApplyStateRecord applied, long nowMillis, LongSupplier nanos) {
+public record Trials(ApplyStateRecord applied, boolean announcesExpired, long nowMillis, LongSupplier nanos) {
     private static final long COMMAND_NANOS = 1_000_000_000;
 
     /** Shorter, because a script may loop for ever on an invented row. */
@@ -97,6 +98,7 @@ public record Trials(ApplyStateRecord applied, long nowMillis, LongSupplier nano
         var keys = new KeySpace(metered, slots, nowMillis, applied.getRevision(), applied.getMayHoldCollections());
         keys.onPrimary(new LogClock(nowMillis), new RemovalHistory(0).begin(0));
         keys.markAsTrial();
+        keys.announceExpired(announcesExpired);
         keys.begin(Operations.maxBytes(operation));
         OperationType.of(operation).action().run(operation, keys, Outcome.newBuilder());
     }

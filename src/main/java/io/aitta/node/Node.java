@@ -21,6 +21,7 @@ import io.aitta.api.http.LogLevels;
 import io.aitta.api.http.LoopbackGuard;
 import io.aitta.api.http.TokenGuard;
 import io.aitta.api.redis.Cursors;
+import io.aitta.api.redis.KeyspaceEvents;
 import io.aitta.api.redis.RedisServer;
 import io.aitta.api.scan.KeyBrowser;
 import io.aitta.common.HeapShare;
@@ -476,6 +477,8 @@ final class Node implements AutoCloseable {
                 topology.lastBackup().ifPresent(backup -> replicas.setLastBackup(backup.getStartedMillis()))));
         replicas.pacer().start(system, store);
         opened(view.subscribe(topology -> replicas.setClusterVersion(topology.knownClusterVersion())));
+        opened(view.subscribe(
+                topology -> replicas.setTablesAnnouncingExpired(KeyspaceEvents.tablesAnnouncingExpired(topology))));
         spawn(ExpirySweeper.create(replicas, routing.router(), sections.sweeper()), "expiry-sweeper");
         var host = spawn(ReplicaHost.create(context, routing.entities()), "replica-host");
         opened(view.subscribeOnDisk(topology -> host.tell(ReplicaHost.Review.INSTANCE)));

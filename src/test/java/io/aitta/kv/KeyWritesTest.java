@@ -52,6 +52,19 @@ class KeyWritesTest {
         assertThat(apply(4, next).getSet().getApplied()).isFalse();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aBlindSetReadsTheOldRowOnlyToAnnounceItsExpiry(boolean announces) {
+        state.announcesExpired = announces;
+        apply(1000, Operations.set(bytes("k"), bytes("1"), 10, null));
+        long reads = state.reads;
+
+        apply(1010, Operations.set(bytes("k"), bytes("2"), null));
+
+        assertThat(state.changes).extracting(Change::getReplacesExpired).containsExactly(announces);
+        assertThat(state.reads - reads).isEqualTo(announces ? 1 : 0);
+    }
+
     @Test
     void aConditionTreatsAnExpiredKeyAsMissing() {
         apply(1000, Operations.set(bytes("k"), bytes("1"), 10, null));

@@ -56,6 +56,9 @@ public final class MemoryState implements RowReader {
     /** How far the monotonic clock advances whenever it is read. */
     long tickNanos;
 
+    /** See {@link Evaluator#announcingExpired}. */
+    boolean announcesExpired;
+
     private long nanos;
 
     public MemoryState() {
@@ -85,8 +88,9 @@ public final class MemoryState implements RowReader {
     /** Evaluates one entry, and leaves it uncommitted. */
     List<Outcome> evaluate(long nowMillis, List<byte[]> operations) {
         if (evaluator == null) {
-            evaluator =
-                    new Evaluator(this, applied.build(), new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos), limits);
+            evaluator = new Evaluator(
+                            this, applied.build(), new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos), limits)
+                    .announcingExpired(() -> announcesExpired);
         }
         var result = evaluator.evaluate(operations, nowMillis, SizeLimits.BATCH);
         assertThat(result.bugs()).isEmpty();

@@ -95,6 +95,8 @@ class SemanticsPropertyTest {
         var steady = new MemoryState();
         var restarted = new MemoryState();
         var overlapping = new MemoryState();
+        steady.announcesExpired = true;
+        restarted.announcesExpired = true;
         for (Sent batch : batches(steps)) {
             var operations = batch.operations.toArray(byte[][]::new);
             var before = new Followed(new HashMap<>(steady.values()), new HashMap<>(steady.fields()));

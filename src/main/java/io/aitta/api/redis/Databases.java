@@ -13,6 +13,7 @@ import io.aitta.security.Role;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -120,7 +121,11 @@ final class Databases {
 
     /** The table whose options hold the Redis settings for a table. */
     static String settingsTableOf(RoutingTable routing, String table) {
-        return numberOf(table) > 0 && routing.hasTable(Client.DEFAULT_TABLE) ? Client.DEFAULT_TABLE : table;
+        return settingsTableOf(routing::hasTable, table);
+    }
+
+    static String settingsTableOf(Predicate<String> exists, String table) {
+        return numberOf(table) > 0 && exists.test(Client.DEFAULT_TABLE) ? Client.DEFAULT_TABLE : table;
     }
 
     static KeyspaceEvents keyspaceEvents(RoutingTable routing, String table) {

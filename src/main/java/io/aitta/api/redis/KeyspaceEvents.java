@@ -7,15 +7,20 @@ import io.aitta.kv.KeySpace;
 import io.aitta.kv.redis.ReservedChannels;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Publication;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
  * A value of Redis's setting {@code notify-keyspace-events}, which decides what is published for a change.
  *
  * @param flags in the order of {@link #FLAGS}, with A expanded
  */
-record KeyspaceEvents(String flags) {
+public record KeyspaceEvents(String flags) {
     static final String SETTING = "notify-keyspace-events";
     /** The names of all channels with notifications begin with this. */
     static final ByteString CHANNEL_PREFIX = ReservedChannels.KEYSPACE;
@@ -27,6 +32,20 @@ record KeyspaceEvents(String flags) {
     static KeyspaceEvents of(String setting) {
         return new KeyspaceEvents(
                 CharMatcher.anyOf(setting.replace("A", ALL_CLASSES)).retainFrom(FLAGS));
+    }
+
+    /** The names of the tables that publish the event {@code expired}. */
+    public static Set<String> tablesAnnouncingExpired(Topology topology) {
+        var settings = new HashMap<String, KeyspaceEvents>();
+        for (TableInfo table : topology.tables()) {
+            settings.put(table.name(), of(table.message().getOptions().getKeyspaceEvents()));
+        }
+        return settings.keySet().stream()
+                .filter(table -> {
+                    var events = settings.get(Databases.settingsTableOf(settings::containsKey, table));
+                    return events.isEnabled() && events.has('x');
+                })
+                .collect(Collectors.toSet());
     }
 
     boolean isEnabled() {

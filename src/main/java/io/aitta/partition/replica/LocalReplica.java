@@ -312,7 +312,12 @@ public final class LocalReplica {
 
     /** Makes the trials that find the rows of requests, as of now. */
     Trials trials() {
-        return new Trials(store.applyState(), nowMillis(), clock::nanos);
+        return new Trials(store.applyState(), announcesExpired(), nowMillis(), clock::nanos);
+    }
+
+    /** Whether the table publishes the keyspace event {@code expired}. */
+    boolean announcesExpired() {
+        return node.tablesAnnouncingExpired.contains(id.table());
     }
 
     int clusterVersion() {

@@ -90,6 +90,8 @@ public final class LocalReplicas {
     /** 0 until the node has a topology. */
     volatile int clusterVersion;
 
+    volatile Set<String> tablesAnnouncingExpired = Set.of();
+
     /** When the last backup began, in Unix milliseconds; 0 if there was none. */
     volatile long lastBackupMillis;
 
@@ -160,11 +162,16 @@ public final class LocalReplicas {
         return pacer;
     }
 
-    /** This node's clock, which is used for key expiry. */
     public void setClusterVersion(int version) {
         clusterVersion = version;
     }
 
+    /** @param tables the names of those that publish the keyspace event {@code expired} */
+    public void setTablesAnnouncingExpired(Set<String> tables) {
+        tablesAnnouncingExpired = Set.copyOf(tables);
+    }
+
+    /** This node's clock, which is used for key expiry. */
     public NodeClock clock() {
         return clock;
     }

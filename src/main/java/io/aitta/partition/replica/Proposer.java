@@ -234,6 +234,7 @@ class Proposer {
                     .chargedTo(local.heap)
                     .essential(local.id().equals(PartitionId.META))
                     .countingSubscribers(local::subscribersOf)
+                    .announcingExpired(local::announcesExpired)
                     .atClusterVersion(local::clusterVersion)
                     .inRecoveryEpoch(status.term().recoveryEpoch());
         }

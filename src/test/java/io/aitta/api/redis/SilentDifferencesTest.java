@@ -118,7 +118,7 @@ class SilentDifferencesTest extends RedisNodeFixture {
     @Test
     void aKeyThatIsOverwrittenRightAfterItHasExpiredGetsItsEvent() {
         var events = subscribeToKey();
-        for (String write : List.of("SET k v NX", "SET k v EX 100", "SETNX k v")) {
+        for (String write : List.of("SET k v", "MSET k v", "SET k v NX", "SET k v EX 100", "SETNX k v")) {
             expect(send(client, "SET k v PX 1"), "OK");
             Await.until("the key is missing", () -> client.call("EXISTS", "k").equals(0L));
             assertThat(send(client, write).reply()).isIn("OK", 1L);

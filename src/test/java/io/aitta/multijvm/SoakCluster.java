@@ -138,10 +138,12 @@ final class SoakCluster implements AutoCloseable {
         }
         cluster.closeClients();
         dropTable(table);
-        String sample = samples.take(log.elapsed());
+        var sample = new AtomicReference<String>();
+        // jcmd gives up if a busy node does not respond within ten seconds.
+        retry("the nodes are sampled", () -> sample.set(samples.take(log.elapsed())));
         double cores = (double) cpuTime().minus(cpuBefore).toMillis()
                 / log.elapsed().minus(begin).toMillis();
-        log.say("round %d: %s; %.2f cores", round, sample, cores);
+        log.say("round %d: %s; %.2f cores", round, sample.get(), cores);
     }
 
     private void createTable(String name) {

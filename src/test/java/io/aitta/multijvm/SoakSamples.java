@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
@@ -82,12 +83,14 @@ final class SoakSamples {
         return (long) Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1));
     }
 
-    /** Takes a sample of each resource, appends them to the file, and returns them as text. */
+    /** Takes a sample of each resource, appends them to the file, and returns them as text. A failure records none. */
     String take(Duration elapsed) {
         var row = new StringBuilder().append(elapsed.toSeconds());
         var text = new ArrayList<String>();
+        var samples = new LinkedHashMap<Resource, Long>();
+        resources.forEach(resource -> samples.put(resource, resource.sample().getAsLong()));
         for (var resource : resources) {
-            long sample = resource.sample().getAsLong();
+            long sample = samples.get(resource);
             resource.growth().add(sample);
             row.append(',').append(sample);
             text.add(resource.name() + "=" + sample);

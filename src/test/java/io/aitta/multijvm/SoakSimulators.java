@@ -39,6 +39,7 @@ final class SoakSimulators implements AutoCloseable {
             new Simulator("sim.SimulationTest", "keepsItsPromisesInEveryWorld"),
             new Simulator("sim.ClusterSimulationTest", "everythingBecomesAsThePlanWantsItAndNothingIsLostOnTheWay"),
             new Simulator("sim.ClusterSimulationTest", "nodesThatLoseTheirDisksRejoinWithoutAForgottenVoteOrEntry"),
+            new Simulator("sim.ClusterScaleTest", "*"),
             new Simulator("partition.replica.ShellSimulationTest", "keepsItsPromisesInEveryWorld"),
             new Simulator("partition.routing.LaneSimulationTest", "keepsItsPromisesInEveryWorld"),
             new Simulator("storage.rocksdb.RowCacheTest", "readersAndRocksDbAgreeWithAModel"),

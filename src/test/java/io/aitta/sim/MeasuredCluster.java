@@ -3,6 +3,7 @@ package io.aitta.sim;
 import static io.aitta.sim.SimulationFailure.unless;
 
 import com.google.protobuf.Message;
+import io.aitta.Tier;
 import io.aitta.common.NodeId;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.TableOptions;
@@ -45,7 +46,7 @@ final class MeasuredCluster {
     MeasuredCluster(int nodes, int tables, int partitions) {
         zones = nodes % 5 == 0 ? 5 : 3;
         var first = IntStream.rangeClosed(1, nodes).mapToObj(this::info).toList();
-        world = ClusterSimulation.measured(1, first);
+        world = ClusterSimulation.measured(Tier.firstSeed(), first);
         plane = world.measured.orElseThrow();
         costs = plane.costs;
         health = new SimHealth(world, costs, world.nodes());

@@ -115,6 +115,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         long excessBytes;
 
         long sentBytes;
+        /** When the last request arrived, or the last chunk was sent. */
+        long activeNanos;
 
         Transfer(Pull first, LocalReplica replica) {
             this.id = first.transfer();
@@ -199,6 +201,9 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
                 .findAny()
                 .ifPresent(earlier -> close(earlier.id));
         if (open.size() >= limits.maxSnapshots()) {
+            open.values().stream().filter(this::isAbandoned).toList().forEach(abandoned -> close(abandoned.id));
+        }
+        if (open.size() >= limits.maxSnapshots()) {
             return Optional.of(limits.maxSnapshots()
                     + " snapshots are being sent already (aitta.replica.max-concurrent-snapshots)");
         }
@@ -211,12 +216,22 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         return Optional.empty();
     }
 
+    /**
+     * A receiver cancels its fetch when another primary makes an offer. Its {@link Release} is then likely to be lost, because
+     * the usual cause of a new primary is that this node was cut off.
+     */
+    private boolean isAbandoned(Transfer transfer) {
+        long silentNanos = replicas.clock().nanos() - transfer.activeNanos;
+        return !transfer.replica.isPrimary() && silentNanos > limits.timeout().toNanos();
+    }
+
     private String reportFailure(LocalReplica replica, StoreException failure) {
         getContext().getLog().warn("Sending a snapshot of {} failed", replica.id(), failure);
         return "the store failed: " + failure.getMessage();
     }
 
     private void keepOpen(Transfer transfer) {
+        transfer.activeNanos = replicas.clock().nanos();
         timers.startSingleTimer(new Release(transfer.id), limits.resumeTimeout(transfer.sentBytes));
     }
 

@@ -16,13 +16,20 @@ import io.aitta.partition.replica.SnapshotServer.Position.AfterRequest;
 import io.aitta.partition.replica.SnapshotServer.Position.AfterRow;
 import io.aitta.partition.replica.SnapshotServer.Reply;
 import io.aitta.partition.replica.SnapshotServer.RetryLater;
+import io.aitta.partition.transport.NodeClock;
+import io.aitta.raft.LogIndex;
+import io.aitta.raft.Membership;
+import io.aitta.raft.Status;
+import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ManualTime;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
@@ -44,7 +51,8 @@ class SnapshotServerTest {
     Path directory;
 
     private final TestProbe<Reply> receiver = KIT.createTestProbe();
-    private final LocalReplicas replicas = new LocalReplicas();
+    private final AtomicLong nanos = new AtomicLong();
+    private final LocalReplicas replicas = new LocalReplicas(new NodeClock(System::currentTimeMillis, nanos::get));
     private long correlation;
     private RocksStore store;
     private ReplicaStore rows;
@@ -144,6 +152,24 @@ class SnapshotServerTest {
         assertThat(ask(1, after)).isInstanceOf(RetryLater.class);
     }
 
+    /** The receiver has turned to the new primary, and its release was lost while this node was cut off. */
+    @Test
+    void aSilentTransferOfAFormerPrimaryMakesWayForAnother() {
+        var start = new AfterRow(PARTITION, null);
+        become(Status.Role.PRIMARY);
+        byte[] after = ((Chunk) ask(1, null)).rows().lastRow();
+        nanos.addAndGet(Duration.ofSeconds(6).toNanos());
+        assertThat(ask(N3, 2, start)).as("while the first may resume").isInstanceOf(RetryLater.class);
+
+        become(Status.Role.FOLLOWER);
+        assertThat(ask(1, after)).isInstanceOf(Chunk.class);
+        assertThat(ask(N3, 3, start)).as("while the first continues").isInstanceOf(RetryLater.class);
+
+        nanos.addAndGet(Duration.ofSeconds(6).toNanos());
+        assertThat(ask(N3, 4, start)).isInstanceOf(Chunk.class);
+        assertThat(ask(1, after)).isInstanceOf(RetryLater.class);
+    }
+
     @Test
     void aRequestThatFollowsALostOneGetsNoResponse() {
         var first = (Chunk) ask(1, null);
@@ -164,6 +190,22 @@ class SnapshotServerTest {
             assertThat(askForNext()).isSameAs(SnapshotServer.Skipped.INSTANCE);
         }
         assertThat(askForNext()).isInstanceOf(Chunk.class);
+    }
+
+    private void become(Status.Role role) {
+        replicas.get(PARTITION)
+                .publish(new Status(
+                        role,
+                        new Term(1),
+                        Optional.empty(),
+                        role == Status.Role.PRIMARY,
+                        0,
+                        true,
+                        false,
+                        LogIndex.ZERO,
+                        LogIndex.ZERO,
+                        Term.ZERO,
+                        Membership.NONE));
     }
 
     private Reply ask(long transfer, byte[] after) {

@@ -8,6 +8,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.kv.RowReader;
 import io.aitta.kv.Selection;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -16,6 +17,7 @@ import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
+import io.aitta.storage.rocksdb.DiskLatency;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.nio.file.Path;
@@ -28,6 +30,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -89,6 +92,25 @@ class ExpirySweeperTest {
             return null;
         });
         assertThat(replica.store().nextExpiryMillis()).isEmpty();
+    }
+
+    /** No replica reports a change here, so only the results of the searches tell the sweeper when to check again. */
+    @Test
+    void anIdleNodeRemovesKeysAlthoughEverySearchMissesTheCaches() {
+        replicas.setColdReads(new ColdReads(new DiskLatency(), 1) {
+            @Override
+            <T> T withoutWaiting(Supplier<T> work) {
+                throw new RowReader.NotCached();
+            }
+        });
+        var replica = replica(0, Status.Role.PRIMARY);
+        write(replica, 35, 500);
+        write(replica, "later", 5000);
+        clock.set(1500);
+        sweep();
+        Await.until("the expired keys are removed", () -> keys(replica).equals(List.of("later")));
+        clock.set(6000);
+        Await.until("the last key is removed", () -> keys(replica).isEmpty());
     }
 
     @Test

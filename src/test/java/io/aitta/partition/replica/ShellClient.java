@@ -184,8 +184,8 @@ final class ShellClient {
         }
         var writes = new ArrayList<Write>();
         for (int i = 0; i < count; i++) {
-            writes.add(Write.toKeys(
-                    partition, KeyHash.slotOf(keys.get(i).getBytes(StandardCharsets.UTF_8)), operations.get(i)));
+            int slot = KeyHash.slotOf(keys.get(i).getBytes(StandardCharsets.UTF_8));
+            writes.add(Write.toKeys(partition, slot, operations.get(i)).from(name.hashCode()));
         }
         asked.router.write(
                 writes,
@@ -244,7 +244,7 @@ final class ShellClient {
 
     private void send(PartitionId partition, byte[] operation, Consumer<WriteReply> then) {
         asked.router.write(
-                List.of(Write.toPartition(partition, operation)),
+                List.of(Write.toPartition(partition, operation).from(name.hashCode())),
                 Acknowledgement.QUORUM,
                 asked.deadline(DEADLINE),
                 false,

@@ -7,7 +7,6 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.FakeHealth;
@@ -199,8 +198,7 @@ final class ShellNode {
             replicas.onLost(calls::lost);
             router = new PartitionRouter(id, replicas, placements, requests, null, calls);
             data.network = this::transport;
-            if (Boolean.getBoolean("aitta.shell.cold")) {
-                replicas.setClusterVersion(Release.CURRENT.maxVersion());
+            if (world.hasColdReads) {
                 replicas.setColdReads(new SimulatedColdReads(world, work -> dataInbox.tell(work)));
             }
         }
@@ -215,7 +213,8 @@ final class ShellNode {
                     "data-inbox");
             var snapshotLimits = new SnapshotLimits(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
             Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, 100_000);
-            // The snapshots of n3 are sent as before an upgrade is finalized: with one request in flight.
+            // As before an upgrade is finalized, n3 sends snapshots with one request in flight, and its writes are
+            // never deferred.
             replicas.setClusterVersion(id.value().equals("n3") ? 1 : 2);
             var transport = new RaftTransport(id, replicas, world::ids, this::transport);
             inbox = spawn(

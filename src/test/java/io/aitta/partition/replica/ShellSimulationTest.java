@@ -24,8 +24,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Replicas with their queues, limits, transport, snapshots and checkpoints keep the store's promises whatever happens
  * to nodes, disks and links. To run more worlds, use {@code -Daitta.shell.seeds=1000}. To repeat one of them with its
- * log, use {@code -Daitta.shell.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}. To set aside
- * random requests as if their rows were not in memory, use {@code -Daitta.shell.cold=true}.
+ * log, use {@code -Daitta.shell.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}.
+ *
+ * <p>The worlds with odd seeds set aside random requests, as if their rows were not in memory. Worlds with a planted bug do
+ * not, so the seeds that find those bugs do not depend on cold reads.
  */
 @Tag("seeded")
 class ShellSimulationTest {
@@ -60,7 +62,7 @@ class ShellSimulationTest {
     @Test
     @Tag("slow")
     void repeatsTheSameRunForTheSameSeed() {
-        assertThat(run(2, ShellBug.NONE, "first")).isEqualTo(run(2, ShellBug.NONE, "second"));
+        assertThat(run(3, ShellBug.NONE, "first")).isEqualTo(run(3, ShellBug.NONE, "second"));
     }
 
     /** Pekko's default circuit breaker would open after five failed recoveries, and stay open for a minute. */
@@ -101,6 +103,7 @@ class ShellSimulationTest {
     private List<String> run(long seed, ShellBug planted, String name) {
         List<String> trace = new ArrayList<>();
         try (var world = new ShellWorld(seed, planted, directory.resolve(name + "-" + seed), trace::add)) {
+            world.hasColdReads = planted == ShellBug.NONE && seed % 2 != 0;
             world.run();
             return trace;
         } catch (AssertionError | RuntimeException broken) {

@@ -66,6 +66,9 @@ final class ShellWorld implements AutoCloseable {
     /** For the processes that start from now on. */
     Duration checkpointInterval = Duration.ofMillis(700);
 
+    /** Whether the processes that start from now on set aside random requests: see {@link SimulatedColdReads}. */
+    boolean hasColdReads;
+
     private AssertionError failure;
     private boolean isQuiet;
     private long tasks;

@@ -24,6 +24,12 @@ import java.util.Set;
 final class Election {
     private static final long NEVER = RaftNode.NEVER;
 
+    /**
+     * After more rejections by voters on which it does not count, a candidate starts over. Otherwise two candidates would
+     * wait for ever for a third voter that grants pre-votes, but cannot write its vote.
+     */
+    private static final int MAX_IGNORED_REJECTIONS = 4;
+
     private final RaftNode raft;
     private final RaftConfig config;
     private final NodeId self;
@@ -55,6 +61,8 @@ final class Election {
 
     /** The request that a candidate repeats at each timeout; null if the next timeout starts a pre-vote instead. */
     private PeerMessage.RequestVote voteRequest;
+    /** How often {@link #voteRequest} has been rejected. */
+    private int rejections;
     /** When this replica cast the vote that is being persisted; NEVER if there is none. */
     private long votedAt = NEVER;
 
@@ -366,6 +374,7 @@ final class Election {
         var log = state.log();
         ready.events().add(raft.ballot(term, Optional.of(self)));
         votedAt = now;
+        rejections = 0;
         startTimeout(config.electionRetryNanos(), now);
         voteRequest = new PeerMessage.RequestVote(term, log.lastIndex(), log.lastTerm(), transfer);
         // Request votes only after our own vote is durable.
@@ -376,7 +385,7 @@ final class Election {
         if (raft.enterIfNewer(reply.term(), ready, now) || raft.role() != Status.Role.CANDIDATE) {
             return;
         }
-        if (!reply.granted() && awaitedVoters.contains(from)) {
+        if (!reply.granted() && (awaitedVoters.contains(from) || ++rejections > MAX_IGNORED_REJECTIONS)) {
             // The other voters may still elect this replica, until the timeout.
             voteRequest = null;
         } else if (reply.granted() && reply.term().equals(state.term())) {

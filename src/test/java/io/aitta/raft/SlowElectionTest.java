@@ -82,6 +82,22 @@ class SlowElectionTest {
         assertThat(candidate.status().role()).isEqualTo(Status.Role.CANDIDATE);
     }
 
+    /** A is a rival in the same term, and C cannot write its vote. A and B are a majority without C. */
+    @Test
+    void aCandidateThatIsRejectedAgainAndAgainStopsWaitingForASilentVoter() {
+        var candidate = withoutPrimary(B);
+        candidate.tell(new Input.PeerReachable(A));
+        timeOut(candidate);
+        candidate.hear(A, new PeerMessage.PreVoteReply(term(1), false, Term.ZERO, LogIndex.ZERO));
+        candidate.hear(C, PRE_VOTE_GRANTED);
+        for (int i = 0; i < 5; i++) {
+            assertThat(candidate.status().role()).isEqualTo(Status.Role.CANDIDATE);
+            candidate.hear(A, new PeerMessage.VoteReply(term(2), false));
+            timeOut(candidate);
+        }
+        assertThat(candidate.status().role()).isEqualTo(Status.Role.PRE_CANDIDATE);
+    }
+
     @Test
     void aCandidateStartsOverIfAVoterMayHaveRestarted() {
         var candidate = candidate();

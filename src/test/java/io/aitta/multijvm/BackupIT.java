@@ -56,7 +56,7 @@ class BackupIT {
         var cluster = stage.cluster(Cluster.Plan.of(3)).start();
         cluster.awaitWhole();
         assertThat(shell(cluster)
-                        .runLine("table create " + TABLE + " --partitions 8 --default-ttl 30d")
+                        .runLine("--timeout 30s table create " + TABLE + " --partitions 8 --default-ttl 30d")
                         .status())
                 .isZero();
         fill(cluster);

@@ -122,6 +122,9 @@ public final class SeedElection {
     /** For how much of that time no silent node has been found possibly running. */
     private long othersDownFor;
 
+    /** The member through which this node last tried to join a running cluster; empty if there was none. */
+    private String joinedThrough = "";
+
     private String vote;
     private long votedAt;
 
@@ -227,7 +230,12 @@ public final class SeedElection {
                         .thenComparing(Announcement::address));
         if (running.isPresent()) {
             restartWait();
-            return new Step.Join(running.get().address());
+            joinedThrough = running.get().address();
+            return new Step.Join(joinedThrough);
+        }
+        // An overloaded member can be silent for longer than VOTE_TIMEOUT. A new cluster needs all seeds anyway.
+        if (cluster.isEmpty() && silent.contains(joinedThrough) && all(Set.of(joinedThrough), Port.OPEN, Port.UNKNOWN)) {
+            return new Step.Wait("node " + joinedThrough + " has begun the cluster, but does not respond now");
         }
         var withData = announcements().stream()
                 .filter(other -> cluster.isEmpty() && !other.cluster().isEmpty())

@@ -91,6 +91,20 @@ class SeedElectionTest {
     }
 
     @Test
+    void aNewNodeBeginsNoSecondClusterWhileTheNodeThatBeganOneIsOnlySlow() {
+        var b = node("b", "", "", "a", "b", "c");
+        b.receive(node("a", "", "", "a", "b", "c").announcementFor("b", 1, "", 1, "a"), 1);
+        assertThat(b.decide(2)).isEqualTo(new Step.Join("a"));
+
+        long later = 10 * SECOND;
+        b.receive(new Announcement(new NodeId("c"), "c", "", "b", 0, "", later, later), later);
+        b.probed("a", Port.OPEN);
+        assertThat(b.decide(later)).isEqualTo(new Step.Wait("node a has begun the cluster, but does not respond now"));
+        b.probed("a", Port.CLOSED);
+        assertThat(b.decide(later)).isEqualTo(new Step.Begin());
+    }
+
+    @Test
     void aMinorityBeginsAfterAWhileAndTheOthersJoinIt() {
         world.start(node("b", "x", "a b c", "a", "b", "c"));
         world.runFor(9);

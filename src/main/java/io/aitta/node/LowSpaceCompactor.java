@@ -1,6 +1,7 @@
 package io.aitta.node;
 
 import io.aitta.storage.rocksdb.DiskSpace;
+import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,7 +42,14 @@ final class LowSpaceCompactor {
     }
 
     private boolean isNearReserve() {
-        return storage.directories().stream().anyMatch(path -> path.toFile().getUsableSpace() / 2 < reserveBytes);
+        // The first directory is on the store's disk, whose reserve grows with the store.
+        var directories = storage.directories();
+        return isNear(directories.get(0), reserveBytes + storage.store().extraReserveBytes())
+                || directories.stream().anyMatch(path -> isNear(path, reserveBytes));
+    }
+
+    private static boolean isNear(Path directory, long reserveBytes) {
+        return directory.toFile().getUsableSpace() / 2 < reserveBytes;
     }
 
     private void free(boolean compacts) {

@@ -14,6 +14,7 @@ import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.OfflineJournal;
 import io.aitta.storage.rocksdb.DiskSpace;
+import io.aitta.storage.rocksdb.Planted;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -72,6 +73,19 @@ class NodeStorageTest {
                 var storage = open(directory)) {
             var aside = Files.createDirectory(dir.resolve("store/discarded-1000"));
             new LowSpaceCompactor(storage, dir.toFile().getUsableSpace() / 4 * 3).onSpaceChecked(DiskSpace.ENOUGH);
+            Await.until("what was set aside is deleted", () -> !Files.exists(aside));
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void whatWasSetAsideIsDeletedBeforeTheLargerReserveOfALargeStoreIsReached() throws Exception {
+        try (var directory = DataDirectory.open(dir, Optional.of(new NodeId("n1")));
+                var storage = open(directory)) {
+            var aside = Files.createDirectory(dir.resolve("store/discarded-1000"));
+            Planted.size(storage.store(), 1L << 40);
+            long configuredReserve = Math.max(0, dir.toFile().getUsableSpace() / 2 - (4L << 30));
+            new LowSpaceCompactor(storage, configuredReserve).onSpaceChecked(DiskSpace.ENOUGH);
             Await.until("what was set aside is deleted", () -> !Files.exists(aside));
         }
     }

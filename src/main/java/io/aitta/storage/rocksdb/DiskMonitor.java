@@ -6,12 +6,15 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.Status;
 import org.slf4j.Logger;
@@ -39,15 +42,19 @@ public final class DiskMonitor implements AutoCloseable {
      */
     public record Disk(String path, long freeBytes, long totalBytes, long reserveBytes, boolean isFull) {}
 
+    private record Measured(Path directory, long freeBytes, long reserveBytes, DiskSpace level) {}
+
+    private static final Comparator<Measured> FULLNESS =
+            Comparator.comparing(Measured::level).thenComparingLong(disk -> -disk.freeBytes());
+
     private final RocksStore store;
+    private final LongSupplier storeBytes;
     private final List<Path> directories;
     private final long minFreeBytes;
     private final long configuredReserveBytes;
     private final Consumer<DiskSpace> listener;
     private final Thread thread = new Thread(this::run, "aitta-disk-monitor");
     private volatile boolean closing;
-    /** The configured reserve, plus what the compactions of a large store need. */
-    private volatile long reserveBytes;
     /** When the current check started; null if none is in progress. */
     private volatile Long checkingSinceNanos;
     /** Why there is no space; null if there is space. */
@@ -64,10 +71,10 @@ public final class DiskMonitor implements AutoCloseable {
     /**
      * Starts monitoring.
      *
-     * @param directories the directories that are written to
+     * @param directories the directories that are written to; the first is on the store's disk
      * @param minFreeBytes a disk with less free space counts as full
-     * @param reserveBytes nothing should be added to a disk with less free space. The monitor adds to it as the store
-     *     grows beyond 8 GiB ({@link CompactionSizing})
+     * @param reserveBytes nothing should be added to a disk with less free space. On the store's disk, the monitor
+     *     adds to it as the store grows beyond 8 GiB ({@link CompactionSizing})
      * @param listener called after every check, on the monitor's thread; must not block
      */
     public DiskMonitor(
@@ -76,11 +83,22 @@ public final class DiskMonitor implements AutoCloseable {
             long minFreeBytes,
             long reserveBytes,
             Consumer<DiskSpace> listener) {
+        this(store, store::sizeBytes, directories, minFreeBytes, reserveBytes, listener);
+    }
+
+    /** For tests, in which a small store stands for a large one. */
+    DiskMonitor(
+            RocksStore store,
+            LongSupplier storeBytes,
+            List<Path> directories,
+            long minFreeBytes,
+            long reserveBytes,
+            Consumer<DiskSpace> listener) {
         this.store = store;
+        this.storeBytes = storeBytes;
         this.directories = List.copyOf(directories);
         this.minFreeBytes = minFreeBytes;
         this.configuredReserveBytes = reserveBytes;
-        this.reserveBytes = reserveBytes;
         this.listener = listener;
         thread.setDaemon(true);
         thread.start();
@@ -99,8 +117,7 @@ public final class DiskMonitor implements AutoCloseable {
      * disk between two checks, so it blocks if the disk does.
      */
     public boolean hasSpaceForSnapshot(long bytes) {
-        long free = measureFreeBytes();
-        return space == DiskSpace.ENOUGH && free >= reserveBytes || bytes <= free / 4;
+        return bytesAboveReserve() >= 0 || bytes <= measureFreeBytes() / 4;
     }
 
     /**
@@ -111,7 +128,16 @@ public final class DiskMonitor implements AutoCloseable {
         if (space != DiskSpace.ENOUGH) {
             return -1;
         }
-        return measureFreeBytes() - reserveBytes;
+        return directories.stream()
+                .mapToLong(directory -> directory.toFile().getUsableSpace() - reserveOf(directory))
+                .min()
+                .orElseThrow();
+    }
+
+    /** A journal's own disk holds no compactions, and may be smaller than the reserve of a large store. */
+    private long reserveOf(Path directory) {
+        long extraBytes = directory.equals(directories.get(0)) ? store.extraReserveBytes() : 0;
+        return LongMath.saturatedAdd(configuredReserveBytes, extraBytes);
     }
 
     private long measureFreeBytes() {
@@ -130,6 +156,7 @@ public final class DiskMonitor implements AutoCloseable {
                 FileStore disk = Files.getFileStore(directory);
                 if (seen.add(disk)) {
                     long free = disk.getUsableSpace();
+                    long reserveBytes = reserveOf(directory);
                     boolean isFull = space.with(free, minFreeBytes, reserveBytes) != DiskSpace.ENOUGH
                             || space != DiskSpace.ENOUGH && disk.equals(Files.getFileStore(fullestDirectory));
                     disks.add(new Disk(directory.toString(), free, disk.getTotalSpace(), reserveBytes, isFull));
@@ -179,10 +206,7 @@ public final class DiskMonitor implements AutoCloseable {
 
     private void adaptToStore() {
         try {
-            long storeBytes = store.sizeBytes();
-            reserveBytes =
-                    LongMath.saturatedAdd(configuredReserveBytes, CompactionSizing.extraReserveBytes(storeBytes));
-            store.sizeCompactionsFor(storeBytes);
+            store.sizeCompactionsFor(storeBytes.getAsLong());
         } catch (StoreException failure) {
             LOG.debug("The store's compactions were not adapted to its size", failure);
         }
@@ -198,29 +222,30 @@ public final class DiskMonitor implements AutoCloseable {
     }
 
     private String checkSpace() {
-        long least = Long.MAX_VALUE;
-        Path fullest = null;
+        var measured = new ArrayList<Measured>();
         for (Path directory : directories) {
             try {
-                long usable = Files.getFileStore(directory).getUsableSpace();
-                if (usable < least) {
-                    least = usable;
-                    fullest = directory;
-                }
+                long free = Files.getFileStore(directory).getUsableSpace();
+                long reserveBytes = reserveOf(directory);
+                measured.add(new Measured(directory, free, reserveBytes, space.with(free, minFreeBytes, reserveBytes)));
             } catch (IOException e) {
                 return "the directory " + directory + " cannot be checked: " + e;
             }
         }
-        fullestDirectory = fullest;
-        isNearReserve = least / NEAR < reserveBytes;
-        updateLevel(space.with(least, minFreeBytes, reserveBytes), fullest, least);
-        return least >= minFreeBytes
+        var fullest = Collections.max(measured, FULLNESS);
+        fullestDirectory = fullest.directory();
+        isNearReserve = measured.stream().anyMatch(disk -> disk.freeBytes() / NEAR < disk.reserveBytes());
+        updateLevel(fullest);
+        return fullest.freeBytes() >= minFreeBytes
                 ? null
-                : "the disk of " + fullest + " is full: " + least + " bytes are left, and a node needs " + minFreeBytes
+                : "the disk of " + fullest.directory() + " is full: " + fullest.freeBytes()
+                        + " bytes are left, and a node needs " + minFreeBytes
                         + " (aitta.health.min-free-space) to work reliably";
     }
 
-    private void updateLevel(DiskSpace now, Path directory, long bytes) {
+    private void updateLevel(Measured fullest) {
+        DiskSpace now = fullest.level();
+        Path directory = fullest.directory();
         if (now != DiskSpace.ENOUGH || space == DiskSpace.ENOUGH) {
             enoughSinceNanos = null;
         } else if (enoughSinceNanos == null) {
@@ -235,8 +260,8 @@ public final class DiskMonitor implements AutoCloseable {
                         "The disk of {} has {} MiB left. The last {} MiB (aitta.health.reserve) are kept for deleting data:"
                                 + " writes that add data are rejected until space is freed. Delete data or add disk space",
                         directory,
-                        bytes >> 20,
-                        reserveBytes >> 20);
+                        fullest.freeBytes() >> 20,
+                        fullest.reserveBytes() >> 20);
             }
             space = now;
         }

@@ -52,6 +52,8 @@ public final class RocksStore implements Store {
     /** Tests make them smaller. */
     volatile StagedSnapshot.Sizes stagingSizes = StagedSnapshot.Sizes.DEFAULT;
 
+    private volatile long extraReserveBytes;
+
     private RocksStore(RowCache cache, Duration executionTime) {
         this.engine = cache.engine;
         this.cache = cache;
@@ -315,10 +317,16 @@ public final class RocksStore implements Store {
 
     /** See {@link Engine#sizeCompactionsFor}. */
     void sizeCompactionsFor(long storeBytes) {
+        extraReserveBytes = CompactionSizing.extraReserveBytes(storeBytes);
         engine.guard().inside("adapt its compactions to its size", () -> {
             engine.sizeCompactionsFor(storeBytes);
             return null;
         });
+    }
+
+    /** What this store's compactions add to the reserve of its disk, in bytes. Never blocks. */
+    public long extraReserveBytes() {
+        return extraReserveBytes;
     }
 
     /** Frees the space of deleted data now, in the background, instead of only after many further writes. */

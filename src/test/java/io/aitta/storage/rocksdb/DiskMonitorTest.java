@@ -123,6 +123,28 @@ class DiskMonitorTest {
         }
     }
 
+    @Test
+    @Tag("slow")
+    void onlyTheReserveOfTheStoresDiskGrowsWithTheStore() {
+        long storeBytes = 10L << 30;
+        var told = new ConcurrentLinkedQueue<DiskSpace>();
+        try (var small = LoopDisk.mount(dir.resolve("disk"), 32);
+                var store = open(dir.resolve("store"))) {
+            var journalOnSmall = List.of(dir, small.path());
+            try (var watch = new DiskMonitor(store, () -> storeBytes, journalOnSmall, 0, 1 << 20, told::add)) {
+                Await.until("a check", () -> !told.isEmpty());
+                assertThat(told).containsOnly(DiskSpace.ENOUGH);
+                assertThat(watch.disks()).map(DiskMonitor.Disk::reserveBytes).containsExactly(65L << 20, 1L << 20);
+                assertThat(watch.hasSpaceForSnapshot(storeBytes)).isTrue();
+            }
+            var storeOnSmall = List.of(small.path(), dir);
+            try (var watch = new DiskMonitor(store, () -> storeBytes, storeOnSmall, 0, 1 << 20, told::add)) {
+                Await.until("low space", () -> told.contains(DiskSpace.LOW));
+                assertThat(watch.disks()).map(DiskMonitor.Disk::isFull).containsExactly(true, false);
+            }
+        }
+    }
+
     private static void fill(RocksStore store, int entries) {
         var replica = store.replica(new PartitionId("t", 1, 0));
         var random = new Random(7);

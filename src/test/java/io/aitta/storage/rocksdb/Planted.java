@@ -11,6 +11,11 @@ import java.util.ArrayList;
 public final class Planted {
     private Planted() {}
 
+    /** Makes a store behave as if it had this size, unless a {@link DiskMonitor} watches it. */
+    public static void size(RocksStore store, long bytes) {
+        store.sizeCompactionsFor(bytes);
+    }
+
     /** Gives the key another value. Nothing else may be applied meanwhile. */
     public static void value(ReplicaStore replica, String key, String other) {
         var typed = ByteString.copyFrom(RowLayout.value(ByteString.copyFromUtf8(key)));

@@ -29,6 +29,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -115,6 +116,71 @@ class SegmentedBackupTest extends BackupFixture {
         var latest = redis.content();
         assertThat(backUp(source, SMALL_SEGMENT_BYTES).holdsAllData()).isFalse();
         assertThat(restored(temporary)).isEqualTo(latest);
+    }
+
+    @Test
+    void streamsExpiringFieldsRenamesAndAFlushBetweenSegmentsAreRestored() throws IOException {
+        var random = new Random(9);
+        for (boolean flushes : List.of(false, true)) {
+            writeMixed(random, 3 * KEYS);
+            var snapshots = new AtomicInteger();
+            var atLastSnapshot = new AtomicReference<Map<String, Object>>();
+            source.beforeRead = request -> {
+                if (request.hasAfter()) {
+                    return;
+                }
+                if (snapshots.incrementAndGet() == 3 && flushes) {
+                    redis.run("FLUSHDB");
+                    writeMixed(random, 2 * KEYS);
+                }
+                writeMixed(random, 8);
+                atLastSnapshot.set(contentOf(redis));
+            };
+            var full = new BackupCreator.Options(Manifest.Scope.of("t"), true, false, Integer.MAX_VALUE, true);
+
+            backUp(source, full, 2 * SMALL_SEGMENT_BYTES);
+
+            assertThat(snapshots).hasValueGreaterThan(3);
+            assertThat(restored(temporary, SegmentedBackupTest::contentOf)).isEqualTo(atLastSnapshot.get());
+        }
+    }
+
+    /** Changes streams, hashes whose fields expire, and strings that outgrow one row, and renames them. */
+    private void writeMixed(Random random, int count) {
+        for (int i = 0; i < count; i++) {
+            String prefix = "{" + random.nextInt(3) + "}k";
+            String key = prefix + random.nextInt(KEYS / 3);
+            String field = " f" + random.nextInt(3);
+            String type = redis.jedis().type(key);
+            int choice = random.nextInt(8);
+            if (type.equals("none")) {
+                redis.run(List.of("XGROUP CREATE %s workers 0 MKSTREAM", "HSET %s f0 a f1 b f2 c", "SET %s small")
+                        .get(choice % 3)
+                        .formatted(key));
+            } else if (choice == 0) {
+                redis.run("RENAME " + key + " " + prefix + random.nextInt(KEYS / 3));
+            } else if (type.equals("string")) {
+                redis.run("SETRANGE " + key + " " + 9_000 * random.nextInt(4) + field);
+            } else if (type.equals("hash")) {
+                redis.run(List.of("HSET %s%s new", "HEXPIRE %s 36000 FIELDS 1%s", "HPERSIST %s FIELDS 1%s", "HDEL %s%s")
+                        .get(choice % 4)
+                        .formatted(key, field));
+            } else {
+                redis.run("XADD " + key + " *" + field + " value");
+                redis.run(List.of("XREADGROUP GROUP workers ann COUNT 1 STREAMS %s >", "XTRIM %s MAXLEN 2")
+                        .get(choice % 2)
+                        .formatted(key));
+            }
+        }
+    }
+
+    /** The content, with the expiry times of the fields that {@link #writeMixed} writes. */
+    private static Map<String, Object> contentOf(EveryType table) {
+        var content = table.content();
+        content.replaceAll((key, value) -> table.jedis().type(key).equals("hash")
+                ? List.of(value, table.run("HPEXPIRETIME " + key + " FIELDS 3 f0 f1 f2"))
+                : value);
+        return content;
     }
 
     @Test
@@ -318,12 +384,17 @@ class SegmentedBackupTest extends BackupFixture {
     }
 
     private Map<String, Object> restored(Path temporaryDirectory) throws IOException {
+        return restored(temporaryDirectory, EveryType::content);
+    }
+
+    private Map<String, Object> restored(Path temporaryDirectory, Function<EveryType, Map<String, Object>> content)
+            throws IOException {
         var last = new AtomicReference<Restore.State>();
         new Restore(BackupRepository.in(root), target, restoreOptions("t", temporaryDirectory), last::set).run();
         assertThat(last.get().done()).isEqualTo(last.get().total());
         try (var copy = new EveryType(aitta.redisAddress())) {
             copy.run("SELECT copy");
-            return copy.content();
+            return content.apply(copy);
         }
     }
 }

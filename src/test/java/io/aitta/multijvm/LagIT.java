@@ -52,12 +52,14 @@ class LagIT {
         cluster.kill(away);
         load.awaitProgress();
         write(cluster, keyPrefix, megabytes * 1_000_000);
+        // A key that a request sets twice is in the binlog only once.
+        long leastRetained = megabytes * 750_000;
         Await.until(
                 "a checkpoint has retained the entries, or has removed those that were too many",
                 Duration.ofSeconds(60),
                 () -> cluster.allBut(away).stream()
                         .anyMatch(node -> megabytes < TOO_MUCH
-                                ? metric(node, "aitta_binlog_retained_bytes") > megabytes * 1_000_000
+                                ? metric(node, "aitta_binlog_retained_bytes") > leastRetained
                                 : metric(node, "aitta_binlog_readers_lost_total") > 0));
         long begin = System.nanoTime();
         cluster.restart(away);

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code aitta quickstart} as new users do, with the launcher and the jar that Maven has built. */
+@Tag("packaging")
 @Timeout(240)
 class QuickstartIT {
     private static final Pattern DATA = Pattern.compile("data in (\\S+)");
@@ -54,7 +55,6 @@ class QuickstartIT {
     }
 
     @Test
-    @Tag("packaging")
     void theStatusIsThatOfTheLastCommandAndAKeptDirectoryIsThereTheNextTime() {
         var data = dir.resolve("data").toString();
         try (var first = quickstart(QuickstartPorts.free(1), "--nodes", "1", "--data-dir", data)) {
@@ -73,7 +73,6 @@ class QuickstartIT {
     }
 
     @Test
-    @Tag("packaging")
     void whenItIsTerminatedItsNodesExitWithIt() {
         try (var quickstart = quickstart(QuickstartPorts.free(1), "--nodes", "1")) {
             Installation.awaitReady(quickstart);

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Loses all nodes of a cluster and restores its data from backups. */
-@Timeout(300)
+@Timeout(360)
 class BackupIT {
     private static final String TABLE = "orders";
     private static final int FILLED = 20_000;

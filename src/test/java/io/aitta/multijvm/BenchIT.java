@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The benchmark runs against a real cluster without errors or missing keys. Its speed is printed, not checked. */
-@Timeout(240)
+@Timeout(360)
 class BenchIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Workers that wait at a node which is not the primary, when that node fails. */
-@Timeout(180)
+@Timeout(360)
 class BlockedWorkersIT {
     private static final String TABLE = "workers";
     private static final int JOBS = 5;

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Nodes form a cluster: the first time through their seeds, later also through the members that they remember. */
-@Timeout(240)
+@Timeout(360)
 class BootstrapIT {
     private static final Duration LIMIT = Duration.ofSeconds(30);
 

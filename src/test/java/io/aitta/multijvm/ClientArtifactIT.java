@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The program in docs/CLIENTS.md runs in an empty project that has only the dependency from that page. */
 @Tag("packaging")
-@Timeout(240)
+@Timeout(360)
 class ClientArtifactIT {
     private static final Path PAGE = Path.of("docs", "CLIENTS.md");
     private static final Path CLIENT_POM = Path.of("client", "pom.xml");

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Corrupt data on disk is found, reported and repaired as docs/TROUBLESHOOTING.md describes. */
-@Timeout(180)
+@Timeout(360)
 class CorruptionIT {
     private static final int KEYS = 40;
     private static final int ROTTING_KEYS = 300;

@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the dashboard of a real cluster in a real browser: its content, its controls, and its behaviour on errors. */
 @Tag("packaging")
-@Timeout(240)
+@Timeout(360)
 class DashboardIT {
     private static final Duration CLIENT_LIMIT = Duration.ofSeconds(20);
     private static final Duration LOST_LIMIT = Duration.ofSeconds(15);

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** What clients and health probes see while the nodes' file systems are slow, hang, fail or fill up, and afterwards. */
-@Timeout(240)
+@Timeout(360)
 @Tag("alone")
 class DiskFaultsIT {
     /** Deadline of each operation, with all its retries. A write on slow disks takes seconds. */

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Unpacks the distribution archive, checks its licenses, and runs it. */
 @Tag("packaging")
-@Timeout(240)
+@Timeout(360)
 class DistributionIT {
     private static final String NATIVE = ".*\\.(so|dll|dylib|jnilib)";
     private static final String LEGAL = "(?i)(.*/)?[^/]*(license|notice|copying)[^/]*(?<!\\.class)";

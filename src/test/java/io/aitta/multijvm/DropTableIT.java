@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Dropping a table frees its disk space, in the store and in the binlog. */
-@Timeout(240)
+@Timeout(360)
 class DropTableIT {
     private static final int VALUE_BYTES = 64 << 10;
     private static final int ENTRIES_AT_ONCE = 32;

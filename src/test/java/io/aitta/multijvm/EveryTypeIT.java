@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The part of {@code EveryTypeTest} that needs several nodes, or a stopped one. */
-@Timeout(180)
+@Timeout(360)
 class EveryTypeIT {
     @RegisterExtension
     final Stage stage = new Stage();

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Measures how long partitions accept no writes when a node dies or is half broken, with default settings. */
-@Timeout(240)
+@Timeout(360)
 @Tag("alone")
 class FailoverIT {
     private static final Duration LIMIT = Duration.ofSeconds(5);

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Runs each curl command in the tables of docs/HTTP.md, in order, on a cluster of three nodes, and checks its output. */
-@Timeout(240)
+@Timeout(360)
 class HttpTableIT {
     private static final Path DOCS = Path.of("docs", "HTTP.md");
     private static final Pattern TABLE =

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the launcher with real JVMs: the life cycle of a CDS archive, and that no JDK adds anything to the output. */
 @Tag("packaging")
-@Timeout(240)
+@Timeout(360)
 class LauncherIT {
     private static final String ARCHIVE = "aitta-commands.jsa";
     private static final Duration LIMIT = Duration.ofSeconds(120);

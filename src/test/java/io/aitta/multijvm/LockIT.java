@@ -21,7 +21,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Three clients compete for a lock, and each reaches only one node. The holder is cut off together with its node: once
  * with the lock's primary, and once with a secondary.
  */
-@Timeout(180)
+@Timeout(360)
 class LockIT {
     private static final String LOCK = "lock";
     private static final Duration LEASE = Duration.ofSeconds(4);

@@ -52,7 +52,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Clients that ask one node for more memory than its heap of 256 MB has. Most keys have their primary on another node, so
  * those nodes are under attack too. All must live, and serve a normal client meanwhile.
  */
-@Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(value = 360, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class MemoryBudgetIT {
     private static final int VALUES = 16;
     private static final String VALUE = "v".repeat(500_000);

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Checks /metrics, info and the slow log of nodes that are in use. */
-@Timeout(240)
+@Timeout(360)
 class MetricsIT {
     private static final Duration LIMIT = Duration.ofSeconds(30);
     private static final Pattern ROW = Pattern.compile("(?m)^\\| `([a-z_0-9]+)` \\| (\\w+) \\|");

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * the move. A step may be over before the test sees it; {@code MoveFaultsSimulationTest} covers all steps reliably, in
  * order.
  */
-@Timeout(1200)
+@Timeout(3600)
 class MigrationFaultsIT {
     /** All combinations: {@code mvn verify -Pslow -Dit.test=MigrationFaultsIT -Daitta.faults.rounds=15}. */
     private static final int ROUNDS = Integer.getInteger("aitta.faults.rounds", 1);

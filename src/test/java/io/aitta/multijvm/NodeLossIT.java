@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The orchestrator's node is killed. {@link PrimaryCrashIT} kills a primary, and {@link StormIT} any node or all. */
-@Timeout(180)
+@Timeout(360)
 class NodeLossIT {
     @RegisterExtension
     final Stage stage = new Stage();

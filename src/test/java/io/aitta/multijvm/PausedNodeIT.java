@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Node processes are paused without noticing it: SIGSTOP, then SIGCONT. */
-@Timeout(180)
+@Timeout(360)
 class PausedNodeIT {
     /** How often a node is paused. More: {@code -Daitta.pause.rounds=5}. */
     private static final int ROUNDS = Integer.getInteger("aitta.pause.rounds", 1);

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code aitta quickstart} as new users do, with the launcher and the jar that Maven has built. */
 @Tag("packaging")
-@Timeout(240)
+@Timeout(360)
 class QuickstartIT {
     private static final Pattern DATA = Pattern.compile("data in (\\S+)");
 

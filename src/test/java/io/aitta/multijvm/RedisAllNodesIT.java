@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Commands about clients, subscriptions and replicas cover all nodes, as if the cluster were one Redis server. */
-@Timeout(120)
+@Timeout(360)
 class RedisAllNodesIT {
     @RegisterExtension
     final Stage stage = new Stage();

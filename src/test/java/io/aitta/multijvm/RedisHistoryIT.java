@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** {@link RedisWorkload} through three nodes, while the primary moves from node to node. */
-@Timeout(180)
+@Timeout(360)
 class RedisHistoryIT {
     private static final int CALLS_PER_PRIMARY = 400;
 

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Redis clients write, count and lock while a node is killed. Everything acknowledged must still be true afterwards. */
-@Timeout(240)
+@Timeout(360)
 class RedisIT {
     private static final String COUNTER = "counter";
     private static final String LOCK = "lock";

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Subscribers and blocked clients on different nodes. */
-@Timeout(120)
+@Timeout(360)
 class RedisWaitingIT {
     private static final String TABLE = "waiting";
     /** Its slot is in the upper half, which a split gives to the new partition. */

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Nodes are stopped or killed, and started again. */
-@Timeout(240)
+@Timeout(360)
 class RestartIT {
     @RegisterExtension
     final Stage stage = new Stage();

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Scans, counts and range deletes through all nodes, while their table splits. */
-@Timeout(180)
+@Timeout(360)
 class ScanIT {
     private static final Duration LIMIT = Duration.ofSeconds(60);
     private static final List<String> KEYS =

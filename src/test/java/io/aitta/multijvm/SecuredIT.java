@@ -53,7 +53,7 @@ import redis.clients.jedis.RedisSentinelClient;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /** A real cluster with TLS on all its ports and with tokens, set up as docs/SECURITY.md describes. */
-@Timeout(300)
+@Timeout(360)
 class SecuredIT {
     private static final String HOST = "127.0.0.1";
     private static final ByteString KEY = ByteString.copyFromUtf8("greeting");

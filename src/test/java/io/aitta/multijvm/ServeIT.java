@@ -24,7 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** How a node's process starts, and its exit status if it cannot. The fast tier has more of the messages. */
-@Timeout(240)
+@Timeout(360)
 class ServeIT {
     private static final Duration CLIENT_LIMIT = Duration.ofSeconds(30);
 

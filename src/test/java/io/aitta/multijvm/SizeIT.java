@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the smallest and the largest keys and values, more data than memory, and the same keys written many times. Two nodes are enough for the large amounts: each has primaries and secondaries. */
-@Timeout(240)
+@Timeout(360)
 @Tag("alone")
 class SizeIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);

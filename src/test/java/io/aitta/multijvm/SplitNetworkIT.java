@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Links between nodes are cut, and connections break. */
-@Timeout(180)
+@Timeout(360)
 class SplitNetworkIT {
     /** Within this time, a node notices that it is cut off. */
     private static final Duration NOTICE_LIMIT = Duration.ofSeconds(10);

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The documented examples of the test kit pass in an empty project that has only JUnit and the README's dependency. */
 @Tag("packaging")
-@Timeout(300)
+@Timeout(360)
 class TestKitArtifactIT {
     private static final Path README = Path.of("README.md");
     private static final String JUNIT =

@@ -147,13 +147,12 @@ class MetricsIT {
 
     private void infoAgrees(AittaClient client, String table, List<Node> nodes) throws Exception {
         var admin = client.admin();
-        Await.until(
-                "info shows the writes",
-                LIMIT,
-                () -> admin.getInfo(GetInfoRequest.newBuilder().setTable(table).build())
-                                .getTraffic()
-                                .getWritesPerSecond()
-                        > 0);
+        var ofTable = GetInfoRequest.newBuilder().setTable(table).build();
+        // Rates cover only the last seconds, which the earlier writes may have left.
+        Await.until("info shows the writes", LIMIT, () -> {
+            client.table(table).set(utf8("key-0"), utf8("value")).await();
+            return admin.getInfo(ofTable).getTraffic().getWritesPerSecond() > 0;
+        });
         GetInfoResponse info = admin.getInfo(GetInfoRequest.getDefaultInstance());
         assertThat(info.getNodesList()).hasSize(3).allSatisfy(node -> {
             assertThat(node.getResponded()).isTrue();

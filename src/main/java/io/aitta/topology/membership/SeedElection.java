@@ -234,7 +234,9 @@ public final class SeedElection {
             return new Step.Join(joinedThrough);
         }
         // An overloaded member can be silent for longer than VOTE_TIMEOUT. A new cluster needs all seeds anyway.
-        if (cluster.isEmpty() && silent.contains(joinedThrough) && all(Set.of(joinedThrough), Port.OPEN, Port.UNKNOWN)) {
+        if (cluster.isEmpty()
+                && silent.contains(joinedThrough)
+                && all(Set.of(joinedThrough), Port.OPEN, Port.UNKNOWN)) {
             return new Step.Wait("node " + joinedThrough + " has begun the cluster, but does not respond now");
         }
         var withData = announcements().stream()

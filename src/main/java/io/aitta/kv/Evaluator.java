@@ -697,6 +697,12 @@ public final class Evaluator {
                 }
                 return admit(Outcome.newBuilder().setCanceled(true).build());
             }
+            // This operation may be the sign of life for which the elements of older waiters were held.
+            serveWaiters();
+            if (waiters.next() != null) {
+                // The entry is full.
+                return null;
+            }
             var outcome = execute(operation, mayDefer);
             isStarved = outcome == null;
             if (isStarved) {

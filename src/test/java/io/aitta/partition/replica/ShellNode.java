@@ -269,7 +269,9 @@ final class ShellNode {
         private BinlogRetention retention() {
             boolean prefersLog = id.value().equals("n2")
                     && (world.planted == ShellBug.NONE || world.planted == ShellBug.GAP_AT_START_OF_HISTORY);
-            return new BinlogRetention(replicas, () -> prefersLog ? 64 << 20 : 1 << 20, Duration.ofDays(30)) {
+            // A purge that comes too early does no harm while its entries are retained anyway.
+            long little = world.planted == ShellBug.PURGES_BEFORE_WRITE_BACK ? 0 : 1 << 20;
+            return new BinlogRetention(replicas, () -> prefersLog ? 64 << 20 : little, Duration.ofDays(30)) {
                 @Override
                 long snapshotTo(LocalReplica replica, long flushed) {
                     return prefersLog ? 0 : replica.history.indexBefore(flushed, 1 << 10);

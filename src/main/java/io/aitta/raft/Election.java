@@ -11,8 +11,8 @@ import java.util.Set;
  * A replica's part in elections: for whom it votes, when it stands, and how it counts votes. {@link RaftNode} has the role,
  * and the diagram of its transitions. The state of this class is lost in a crash.
  *
- * <p>Slowness alone does not make an election fail. A failed election costs each voter an fsync and more messages, so on
- * an overloaded node every failure would cause the next. Two rules prevent this:
+ * <p>Slowness alone should not make an election fail. A failed election costs each voter an fsync and more messages, so on
+ * an overloaded node every failure would cause the next. Two rules make that rare:
  *
  * <ul>
  *   <li>When votes are late, the candidate requests them again in the same term. Only a rejection or a change in the

@@ -66,8 +66,10 @@ class LagIT {
         var healthy = shell(cluster).run("wait-healthy", "--timeout", "120s");
         assertThat(healthy.status()).as(healthy.err()).isZero();
         // A few large entries do not count as lag.
-        Await.until("all replicas are equal", Duration.ofSeconds(60), () -> compareReplicas(cluster)
-                .contains(ALL_EQUAL));
+        Await.until(
+                () -> "all replicas are equal: " + compareReplicas(cluster),
+                Duration.ofSeconds(60),
+                () -> compareReplicas(cluster).contains(ALL_EQUAL));
         stage.say("%s has caught up on %d MB after %.1f s", away, megabytes, (System.nanoTime() - begin) / 1e9);
         load.awaitProgress();
         return metric(away, "aitta_snapshots_installed_total");

@@ -87,7 +87,7 @@ class LagIT {
     }
 
     private static String compareReplicas(Cluster cluster) {
-        var compared = shell(cluster).run("check", "--deep");
+        var compared = shell(cluster).run("--timeout", "30s", "check", "--deep");
         return compared.out() + compared.err();
     }
 

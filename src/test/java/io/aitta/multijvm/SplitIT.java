@@ -106,7 +106,7 @@ class SplitIT {
         assertThat(load.repeatedChanges())
                 .as("changes that the watch has reported twice")
                 .isZero();
-        var compared = new Shell(cluster.node(1).endpoint().toString()).run("check", "--deep");
+        var compared = new Shell(cluster.node(1).endpoint().toString()).run("--timeout", "30s", "check", "--deep");
         assertThat(compared.out() + compared.err()).contains(" equal, 0 different, 0 not compared");
         client.admin().dropTable(DropTableRequest.newBuilder().setName(TABLE).build());
     }

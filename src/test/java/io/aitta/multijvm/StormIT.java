@@ -64,7 +64,7 @@ class StormIT {
         heavy.verify();
         stage.say("%d of %d heavy writes were acknowledged", heavy.acknowledged(), heavy.sent());
         assertThat(heavy.acknowledged()).isPositive();
-        var compared = new Shell(cluster.node(1).endpoint().toString()).run("check", "--deep");
+        var compared = new Shell(cluster.node(1).endpoint().toString()).run("--timeout", "30s", "check", "--deep");
         assertThat(compared.out() + compared.err()).contains(" equal, 0 different, 0 not compared");
     }
 }

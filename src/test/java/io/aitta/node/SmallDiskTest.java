@@ -28,7 +28,10 @@ class SmallDiskTest {
     void itAcceptsWritesAndIsHealthyUntilItReachesItsReserve() throws IOException {
         try (var disk = LoopDisk.mount(dir.resolve("disk"), DISK_MIB);
                 var node = on(disk).start().awaitReady(Duration.ofMinutes(1));
-                var client = AittaClient.builder().endpoints(node.endpoint()).build()) {
+                var client = AittaClient.builder()
+                        .endpoints(node.endpoint())
+                        .deadline(Duration.ofSeconds(30))
+                        .build()) {
             var shell = new Shell(node.endpoint());
             client.table("default").set("k", "v").await();
             assertThat(shell.run("wait-healthy", "--timeout", "30s").status()).isZero();

@@ -126,7 +126,7 @@ class RedisImportTest extends SingleNodeFixture {
         redis.run("RPUSH wide a " + "x".repeat(17_000_000) + " b");
         redis.run("RPUSH wider " + "x".repeat(70_000_000));
 
-        var result = shell.runLine(importOf("redis://127.0.0.1:" + port) + " --progress");
+        var result = shell.runLine(importOf("redis://127.0.0.1:" + port) + " --progress --timeout 60s");
 
         result.prints(2, "imported 2500 keys, failed 4\n");
         assertThat(result.err()).contains("key ''", "key 'huge'", "key 'wide'", "key 'wider'", "2,504 rows");

@@ -12,13 +12,15 @@ import java.util.Set;
  * and the diagram of its transitions. The state of this class is lost in a crash.
  *
  * <p>Slowness alone should not make an election fail. A failed election costs each voter an fsync and more messages, so on
- * an overloaded node every failure would cause the next. Two rules make that rare:
+ * an overloaded node every failure would cause the next. Three rules make that rare:
  *
  * <ul>
  *   <li>When votes are late, the candidate requests them again in the same term. Only a rejection or a change in the
  *       reachability of a voter makes it start over.
  *   <li>Two replicas do not grant each other's pre-votes ({@link #goesFirst}). Otherwise both would become candidates
  *       and split the vote whenever a message takes longer than {@link RaftConfig#staggerNanos}.
+ *   <li>A replica that has granted a rival's pre-vote or vote does not stand against that rival with the help of a third
+ *       voter ({@link #yieldsToRival}). The rival is usually about to win, or has won and is only slow to say so.
  * </ul>
  */
 final class Election {
@@ -29,6 +31,12 @@ final class Election {
      * wait for ever for a third voter that grants pre-votes, but cannot write its vote.
      */
     private static final int MAX_IGNORED_REJECTIONS = 4;
+
+    /**
+     * A replica yields to a rival for this many timeouts, which take at least 2 s by default. After that, the rival counts
+     * as stuck, although its node is reachable.
+     */
+    private static final int MAX_YIELDS = 3;
 
     private final RaftNode raft;
     private final RaftConfig config;
@@ -65,6 +73,10 @@ final class Election {
     private int rejections;
     /** When this replica cast the vote that is being persisted; NEVER if there is none. */
     private long votedAt = NEVER;
+    /** The last rival whose pre-vote or vote this replica has granted since the group last had a primary, or null. */
+    private NodeId supportedRival;
+    /** How many timeouts have passed since the group last had a primary, at which this replica yielded to a rival. */
+    private int yields;
 
     Election(RaftNode raft, Jitter jitter) {
         this.raft = raft;
@@ -110,23 +122,27 @@ final class Election {
                 ready.early().add(new Ready.Outgoing(from, ownPreVote()));
             }
         }
+        if (granted) {
+            supportedRival = from;
+        }
         var reply =
                 new PeerMessage.PreVoteReply(state.term(), granted, state.log().termAt(raft.commit()), raft.commit());
         ready.sendLate(from, reply);
     }
 
     /**
-     * Whether this pre-candidate stands instead of a rival with the same log: it is about to become a candidate, or
-     * their pre-votes have crossed and it is the preferred voter. A replica that cannot be elected does not block the
-     * rival for long, because the rival's response ends the second condition.
+     * Whether this pre-candidate stands instead of a rival with the same log: their pre-votes have crossed and it is
+     * the preferred voter, or it has the rival's response and is about to become a candidate. A replica that cannot be
+     * elected does not block the rival for long, because the rival's response ends the first condition.
      */
     private boolean goesFirst(NodeId rival, PeerMessage.PreVote preVote) {
         var voters = state.membership().voters();
         return raft.role() == Status.Role.PRE_CANDIDATE
                 && electionAt != NEVER
                 && preVote.equals(ownPreVote())
-                && (mayStartElection()
-                        || awaitedVoters.contains(rival) && voters.indexOf(self) < voters.indexOf(rival));
+                && (awaitedVoters.contains(rival)
+                        ? voters.indexOf(self) < voters.indexOf(rival)
+                        : mayStartElection() && !yieldsToRival());
     }
 
     void onRequestVote(NodeId from, PeerMessage.RequestVote request, Ready ready, long now) {
@@ -145,6 +161,7 @@ final class Election {
         if (newTerm || !vote.equals(state.votedFor())) {
             ready.events().add(raft.ballot(request.term(), vote));
             votedAt = granted ? now : NEVER;
+            supportedRival = granted ? from : null;
         }
         if (newTerm) {
             raft.becomeFollower(Optional.empty());
@@ -263,6 +280,8 @@ final class Election {
     /** The group has a primary again, so the next election starts without a backoff. */
     void resetBackoff() {
         attempts = 0;
+        supportedRival = null;
+        yields = 0;
     }
 
     /** Counts an attempt, and schedules the next one with exponential backoff. */
@@ -289,8 +308,13 @@ final class Election {
             } else if (rules.promiseBinds(promiseUntil, now)) {
                 electionAt = promiseUntil;
             } else if (raft.role() == Status.Role.PRE_CANDIDATE && mayStartElection()) {
-                // The other voters had enough time to respond.
-                startElection(false, ready, now);
+                if (yieldsToRival()) {
+                    yields++;
+                    startPreVote(ready, now);
+                } else {
+                    // The other voters had enough time to respond.
+                    startElection(false, ready, now);
+                }
             } else if (voteRequest != null) {
                 backOff(now);
                 requestVotes(voteRequest, ready.early());
@@ -338,10 +362,18 @@ final class Election {
         // A voter that has not responded yet may know of more committed entries, unless the group has just been
         // created.
         boolean isNew = state.log().lastIndex().equals(LogIndex.ZERO) || now < eagerUntil;
-        if (mayStartElection() && (awaitedVoters.isEmpty() || isNew)) {
+        if (mayStartElection() && !yieldsToRival() && (awaitedVoters.isEmpty() || isNew)) {
             eagerUntil = Long.MIN_VALUE;
             startElection(false, ready, now);
         }
+    }
+
+    /** Whether this pre-candidate supports a reachable rival, which has not granted its pre-vote in return. */
+    private boolean yieldsToRival() {
+        return supportedRival != null
+                && !votes.contains(supportedRival)
+                && !raft.unreachable.contains(supportedRival)
+                && yields < MAX_YIELDS;
     }
 
     /**
@@ -374,6 +406,7 @@ final class Election {
         var log = state.log();
         ready.events().add(raft.ballot(term, Optional.of(self)));
         votedAt = now;
+        supportedRival = null;
         rejections = 0;
         startTimeout(config.electionRetryNanos(), now);
         voteRequest = new PeerMessage.RequestVote(term, log.lastIndex(), log.lastTerm(), transfer);

@@ -148,6 +148,33 @@ class SlowElectionTest {
     }
 
     @Test
+    void aVoterWaitsForTheResponseOfItsOwnCandidateUntilThatCandidateSeemsStuck() {
+        var voter = withoutPrimary(C);
+        voter.tell(new Input.PeerReachable(A));
+        voter.hear(B, new PeerMessage.RequestVote(term(2), LogIndex.ZERO, Term.ZERO, false));
+
+        for (int i = 0; i < 4; i++) {
+            timeOut(voter);
+            voter.hear(A, new PeerMessage.PreVoteReply(term(2), true, Term.ZERO, LogIndex.ZERO));
+            assertThat(voter.status().role())
+                    .isEqualTo(i < 3 ? Status.Role.PRE_CANDIDATE : Status.Role.CANDIDATE);
+        }
+    }
+
+    @Test
+    void aVoterDoesNotWaitForACandidateThatIsUnreachable() {
+        var voter = withoutPrimary(C);
+        voter.tell(new Input.PeerReachable(A));
+        voter.hear(B, new PeerMessage.RequestVote(term(2), LogIndex.ZERO, Term.ZERO, false));
+        timeOut(voter);
+
+        voter.tell(new Input.PeerUnreachable(B));
+        voter.hear(A, new PeerMessage.PreVoteReply(term(2), true, Term.ZERO, LogIndex.ZERO));
+
+        assertThat(voter.status().role()).isEqualTo(Status.Role.CANDIDATE);
+    }
+
+    @Test
     void theTimeoutsOfCandidateAndVoterBeginAfterTheirFsync() {
         var candidate = withoutPrimary(B);
         candidate.fsyncMillis = 2_000;

@@ -77,10 +77,6 @@ class OverloadedRecoveryTest {
         assertThat(sumOfTerms() - terms).as("elections").isBetween(lost, lost + lost / 10);
     }
 
-    /**
-     * With three voters, some elections fail although their votes are only late: a voter whose vote is still queued may stand
-     * itself. That can hit {@code _meta} too, so this test does not expect it to be first.
-     */
     @Test
     void allPartitionsRecoverFromARestartOfAllNodes() {
         int count = 250;
@@ -90,8 +86,11 @@ class OverloadedRecoveryTest {
         nodes.forEach(ShellNode::kill);
         nodes.forEach(world::restart);
 
+        awaitPrimaries(List.of(PartitionId.META));
+        long afterMeta = withoutPrimary(partitions);
         awaitPrimaries(partitions);
-        assertThat(sumOfTerms() - terms).as("elections").isBetween((long) count, count + count / 2L);
+        assertThat(afterMeta).as("partitions elected after _meta").isGreaterThan(count / 2);
+        assertThat(sumOfTerms() - terms).as("elections").isBetween((long) count, count + count / 5L);
     }
 
     private void awaitPrimaries(List<PartitionId> wanted) {

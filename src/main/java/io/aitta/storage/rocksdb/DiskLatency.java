@@ -22,10 +22,16 @@ public final class DiskLatency {
     private static final int SLOW_SCORE = 2_500;
     private static final int MAX_SCORE = 10_000;
 
+    /** After this many lookups in RocksDB's caches have missed in a row, only one lookup in this many is made. */
+    private static final int MISSES_TO_SKIP_LOOKUPS = 8;
+
     /** Whether the thread is inside {@link #withoutWaiting}. */
     private static final ThreadLocal<Boolean> IS_IMPATIENT = ThreadLocal.withInitial(() -> false);
 
     private final AtomicInteger score = new AtomicInteger();
+    /** The lookups that have missed or were skipped since the last hit. It cycles between 1 and 2 times the limit. */
+    private final AtomicInteger missesInARow = new AtomicInteger();
+
     private volatile boolean isAlwaysSlow;
 
     /** Whether reads that miss the block cache have lately waited for the disk. */
@@ -59,6 +65,30 @@ public final class DiskLatency {
     /** Whether this thread may read only from the caches. */
     boolean forbidsWaiting() {
         return isSlow() && IS_IMPATIENT.get();
+    }
+
+    /**
+     * Whether a thread that must not wait should treat a row as missing, without a lookup in RocksDB's caches. A lookup that
+     * misses costs half as much CPU time as loading the row, and when the data is much larger than the caches, most miss.
+     * The caller reports the result of each lookup that it does make to {@link #recordLookup}.
+     */
+    boolean skipsLookup() {
+        int misses = missesInARow.get();
+        boolean isSkipped = misses >= MISSES_TO_SKIP_LOOKUPS && misses % MISSES_TO_SKIP_LOOKUPS != MISSES_TO_SKIP_LOOKUPS - 1;
+        if (isSkipped) {
+            recordLookup(false);
+        }
+        return isSkipped;
+    }
+
+    void recordLookup(boolean isHit) {
+        if (isHit) {
+            missesInARow.set(0);
+            recordRead(0);
+        } else {
+            missesInARow.updateAndGet(
+                    misses -> misses + 1 == 2 * MISSES_TO_SKIP_LOOKUPS ? MISSES_TO_SKIP_LOOKUPS : misses + 1);
+        }
     }
 
     /** Records the duration of a read that the block cache may have served. */

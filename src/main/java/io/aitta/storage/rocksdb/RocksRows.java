@@ -59,8 +59,7 @@ final class RocksRows implements RowReader {
         }
         if (readsOnlyCaches) {
             for (byte[] key : keys) {
-                rows.add(getCached(RowKeys.row(dataId, key)));
-                engine.latency().recordRead(0);
+                rows.add(lookUp(key));
             }
             return rows;
         }
@@ -73,6 +72,21 @@ final class RocksRows implements RowReader {
         }
         engine.latency().recordRead((System.nanoTime() - begunNanos) / keys.size());
         return rows;
+    }
+
+    private byte[] lookUp(byte[] key) throws RocksDBException {
+        var latency = engine.latency();
+        if (latency.skipsLookup()) {
+            throw new NotCached();
+        }
+        boolean isHit = false;
+        try {
+            byte[] row = getCached(RowKeys.row(dataId, key));
+            isHit = true;
+            return row;
+        } finally {
+            latency.recordLookup(isHit);
+        }
     }
 
     /** Reads a row that is expected to be on the disk. Null if there is none. */

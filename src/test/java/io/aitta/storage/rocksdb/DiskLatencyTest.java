@@ -50,6 +50,24 @@ class DiskLatencyTest {
         }
     }
 
+    @Test
+    void mostLookupsAreSkippedWhileAllMissAndNoneAfterAHit() {
+        int lookups = 0;
+        for (int i = 0; i < 808; i++) {
+            if (!latency.skipsLookup()) {
+                lookups++;
+                latency.recordLookup(false);
+            }
+        }
+        assertThat(lookups).isEqualTo(8 + 100);
+
+        latency.recordLookup(true);
+        for (int i = 0; i < 100; i++) {
+            assertThat(latency.skipsLookup()).isFalse();
+            latency.recordLookup(i % 8 == 7);
+        }
+    }
+
     /** RocksDB opens only its first 16 files at the start, and has had bugs that made the others look empty. */
     @Test
     void aRowOnTheDiskIsAMissUntilItIsLoadedAndNeverLooksAbsent(@TempDir Path directory) throws RocksDBException {

@@ -1,5 +1,9 @@
 package io.aitta.health;
 
+import scala.jdk.javaapi.CollectionConverters;
+import java.util.Set;
+import java.util.HashSet;
+import java.time.Duration;
 import java.lang.reflect.Field;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.pekko.actor.AddressFromURIString;
@@ -13,17 +17,49 @@ import org.apache.pekko.stream.SharedKillSwitch;
 /**
  * Makes Pekko's remoting reopen its TCP connections to a node. Pekko offers no API for that, because it expects
  * unreachable nodes to be removed. So this class pulls the kill switches with which Artery closes idle connections.
- * Thread-safe.
+ * It also closes the connections that Artery has abandoned. Thread-safe.
  */
 public final class ArteryConnections {
     private static final int ORDINARY_STREAM = Association.OrdinaryQueueIndex();
     private static final Field STREAMS = streamsField();
 
+    /** Artery abandons a stream after three reconnections, which take at least 1.4 s. Each stream must be seen once. */
+    private static final Duration SWEEP_INTERVAL = Duration.ofSeconds(1);
+
     private final ArteryTransport transport;
 
-    public ArteryConnections(ActorSystem<?> system) {
+    /** The kill switches of the message streams that were in use at the last sweep. Guarded by this. */
+    private Set<SharedKillSwitch> streamsInUse = Set.of();
+
+    private ArteryConnections(ActorSystem<?> system) {
         var remoting = (RARP) RARP$.MODULE$.get(system.classicSystem());
         transport = (ArteryTransport) remoting.provider().transport();
+    }
+
+    /** Starts to close abandoned connections, until the actor system terminates. */
+    public static ArteryConnections start(ActorSystem<?> system) {
+        var connections = new ArteryConnections(system);
+        system.scheduler()
+                .scheduleWithFixedDelay(
+                        SWEEP_INTERVAL, SWEEP_INTERVAL, connections::abortReplacedStreams, system.executionContext());
+        return connections;
+    }
+
+    /**
+     * Works around a leak in Pekko 1.7. A proxy in front of a stopped node accepts each connection and closes it. After a few
+     * of those, Artery starts a new message stream, but leaves the sending half of the old stream running, with its socket.
+     * That would cost about 1,000 file descriptors and 60 MB of heap for each hour in which the node is down.
+     */
+    private synchronized void abortReplacedStreams() {
+        if (transport.isShutdown()) {
+            return;
+        }
+        var inUse = new HashSet<SharedKillSwitch>();
+        for (var address : CollectionConverters.asJava(transport.remoteAddresses())) {
+            inUse.add(messageStreamOf(transport.association(address)));
+        }
+        streamsInUse.stream().filter(stream -> !inUse.contains(stream)).forEach(ArteryConnections::abort);
+        streamsInUse = inUse;
     }
 
     private static Field streamsField() {
@@ -46,10 +82,13 @@ public final class ArteryConnections {
         }
         var association = transport.association(AddressFromURIString.parse(address));
         abort(association.associationState().controlIdleKillSwitch());
+        abort(messageStreamOf(association));
+    }
+
+    /** The kill switch of the stream of ordinary messages; null if that stream is not running. */
+    private static SharedKillSwitch messageStreamOf(Association association) {
         var ordinary = streamsOf(association).get(ORDINARY_STREAM);
-        if (ordinary.isDefined()) {
-            abort(ordinary.get().streamKillSwitch());
-        }
+        return ordinary.isDefined() ? ordinary.get().streamKillSwitch() : null;
     }
 
     @SuppressWarnings("unchecked")

@@ -862,7 +862,7 @@ final class Node implements AutoCloseable {
                 self,
                 Cluster.get(system).selfMember().uniqueAddress().longUid(),
                 new HealthMonitor.Disks(replicas.stalls()::fault, probe::millis, limits.slowFsync()),
-                new ArteryConnections(system)::reopen,
+                ArteryConnections.start(system)::reopen,
                 System::nanoTime);
         CriticalActors.start(system, ClusterEventListener.create(started), "aitta-cluster-watch", Props.empty());
         return started;

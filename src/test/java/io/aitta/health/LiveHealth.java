@@ -42,7 +42,7 @@ public final class LiveHealth implements AutoCloseable {
                 self,
                 Cluster.get(kit.system()).selfMember().uniqueAddress().longUid(),
                 new HealthMonitor.Disks(diskFault, () -> 0, Duration.ofMillis(100)),
-                new ArteryConnections(kit.system())::reopen,
+                ArteryConnections.start(kit.system())::reopen,
                 System::nanoTime);
         kit.spawn(ClusterEventListener.create(monitor));
         return monitor;

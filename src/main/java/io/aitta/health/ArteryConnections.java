@@ -1,10 +1,9 @@
 package io.aitta.health;
 
-import scala.jdk.javaapi.CollectionConverters;
-import java.util.Set;
-import java.util.HashSet;
-import java.time.Duration;
 import java.lang.reflect.Field;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.pekko.actor.AddressFromURIString;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -13,6 +12,7 @@ import org.apache.pekko.remote.RARP$;
 import org.apache.pekko.remote.artery.ArteryTransport;
 import org.apache.pekko.remote.artery.Association;
 import org.apache.pekko.stream.SharedKillSwitch;
+import scala.jdk.javaapi.CollectionConverters;
 
 /**
  * Makes Pekko's remoting reopen its TCP connections to a node. Pekko offers no API for that, because it expects

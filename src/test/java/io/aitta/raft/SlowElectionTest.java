@@ -156,8 +156,7 @@ class SlowElectionTest {
         for (int i = 0; i < 4; i++) {
             timeOut(voter);
             voter.hear(A, new PeerMessage.PreVoteReply(term(2), true, Term.ZERO, LogIndex.ZERO));
-            assertThat(voter.status().role())
-                    .isEqualTo(i < 3 ? Status.Role.PRE_CANDIDATE : Status.Role.CANDIDATE);
+            assertThat(voter.status().role()).isEqualTo(i < 3 ? Status.Role.PRE_CANDIDATE : Status.Role.CANDIDATE);
         }
     }
 

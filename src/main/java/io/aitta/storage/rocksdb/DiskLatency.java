@@ -74,7 +74,8 @@ public final class DiskLatency {
      */
     boolean skipsLookup() {
         int misses = missesInARow.get();
-        boolean isSkipped = misses >= MISSES_TO_SKIP_LOOKUPS && misses % MISSES_TO_SKIP_LOOKUPS != MISSES_TO_SKIP_LOOKUPS - 1;
+        boolean isSkipped =
+                misses >= MISSES_TO_SKIP_LOOKUPS && misses % MISSES_TO_SKIP_LOOKUPS != MISSES_TO_SKIP_LOOKUPS - 1;
         if (isSkipped) {
             recordLookup(false);
         }

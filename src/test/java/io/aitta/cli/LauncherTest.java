@@ -135,6 +135,14 @@ class LauncherTest {
     }
 
     @Test
+    void aNodeGetsNoHeapRatioThatCouldContradictOneOfTheUser() throws Exception {
+        assertThat(run(Map.of(), "serve").text).contains("java: -XX:MinHeapFreeRatio=80\n");
+        assertThat(run(Map.of("AITTA_JAVA_OPTS", "-XX:MaxHeapFreeRatio=70"), "serve").text)
+                .contains("java: -XX:MaxHeapFreeRatio=70\n")
+                .doesNotContain("MinHeapFreeRatio");
+    }
+
+    @Test
     void aCommandThatMovesDataInBulkGetsC2() throws Exception {
         assertThat(run(Map.of(), "-t", "users", "import", "users.jsonl").text)
                 .contains("java: -Xmx1g\n")

@@ -131,7 +131,8 @@ final class RecoveryCluster implements AutoCloseable {
     }
 
     void awaitHealthy() {
-        aitta("wait-healthy", "--timeout=" + timeout.toSeconds() + "s");
+        // The command accepts at most ten minutes.
+        aitta("wait-healthy", "--timeout=" + Math.min(timeout.toSeconds(), 600) + "s");
     }
 
     /** Runs a command of {@code aitta}, and returns its result. */

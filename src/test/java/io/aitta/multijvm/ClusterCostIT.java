@@ -46,10 +46,15 @@ class ClusterCostIT {
     void measureAnIdleClusterAndARepair() throws Exception {
         int nodes = Integer.getInteger("aitta.cost.nodes");
         // A dozen JVMs that start on a few cores pause for seconds. This does not change what they send.
-        var cluster = stage.cluster(
-                Cluster.Plan.of(nodes).with("pekko.cluster.failure-detector.acceptable-heartbeat-pause=8s"));
+        var plan = Cluster.Plan.of(nodes);
+        var options = new ArrayList<>(plan.jvm());
+        options.add("-Dpekko.cluster.failure-detector.acceptable-heartbeat-pause=8s");
+        var cluster = stage.cluster(plan.withJvmOptions(options));
         cluster.nodes().forEach(node -> cluster.begin(node, cluster.nodes().subList(0, 3)));
-        Await.until("all nodes are ready", LIMIT, () -> cluster.nodes().stream().allMatch(NodeProcess::isReady));
+        Await.until("all nodes are ready", LIMIT, () -> {
+            assertThat(cluster.nodes()).as("the nodes run; see their logs").allMatch(NodeProcess::isAlive);
+            return cluster.nodes().stream().allMatch(NodeProcess::isReady);
+        });
         stage.say("%d nodes are ready", nodes);
         for (int table = 0; table < nodes / 3; table++) {
             admin(cluster)

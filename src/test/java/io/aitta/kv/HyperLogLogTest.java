@@ -3,6 +3,8 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -58,6 +60,19 @@ class HyperLogLogTest {
             assertThat(redis.call("get copy" + highest)).isEqualTo(DENSE + registers);
             assertThat((Long) redis.call("pfcount k")).isNotNegative();
         }
+    }
+
+    /** So many elements reach nearly all registers. */
+    @Test
+    void addingToADenseStringInPlaceGivesTheSameStringAsDecodingIt() {
+        redis.call("set", "inPlace", "HYLL\0\0\0\0\7\0\0\0\0\0\0\0" + "\0".repeat(12_288));
+        String elements = IntStream.range(0, 100_000).mapToObj(i -> " " + i).collect(Collectors.joining());
+        assertThat(redis.call("pfadd inPlace" + elements)).isEqualTo(1L);
+        assertThat(redis.call("pfadd decoded" + elements)).isEqualTo(1L);
+        assertThat(redis.call("get inPlace")).isEqualTo(redis.call("get decoded"));
+
+        assertThat(redis.call("pfadd inPlace 1 2 3")).isEqualTo(0L);
+        assertThat(redis.state.changes).isEmpty();
     }
 
     private void assertRejected(String string, String error) {

@@ -5,6 +5,8 @@ import com.google.protobuf.UnsafeByteOperations;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
@@ -31,6 +33,7 @@ final class HyperLogLog {
     private static final ByteString MAGIC = ByteString.copyFromUtf8("HYLL");
     private static final int ENCODING_AT = 4;
     private static final int COUNT_AT = 8;
+    private static final long STALE_COUNT = Long.MIN_VALUE;
     private static final int HEADER_BYTES = 16;
     private static final byte DENSE = 0;
     private static final byte SPARSE = 1;
@@ -119,10 +122,50 @@ final class HyperLogLog {
     /** Returns whether a register has changed. */
     boolean add(ByteString element) {
         long hash = murmurHash64A(element);
-        int index = (int) hash & REGISTERS - 1;
+        int index = indexOf(hash);
         int old = registers[index];
-        raise(index, 1 + Math.min(Long.numberOfTrailingZeros(hash >>> INDEX_BITS), RANK_BITS));
+        raise(index, rankOf(hash));
         return registers[index] != old;
+    }
+
+    static boolean isDense(ByteString stored) {
+        checkHeader(stored);
+        return stored.byteAt(ENCODING_AT) == DENSE;
+    }
+
+    /**
+     * Adds elements to a stored HyperLogLog that {@link #isDense is dense}, and reads only their registers.
+     *
+     * @return the string to store, whose cached count is stale; empty if no register has changed
+     */
+    static Optional<ByteString> addToDense(ByteString stored, List<ByteString> elements) {
+        byte[] changed = null;
+        var current = littleEndian(stored);
+        for (var element : elements) {
+            long hash = murmurHash64A(element);
+            int firstBit = HEADER_BYTES * Byte.SIZE + indexOf(hash) * REGISTER_BITS;
+            // The two bytes that end with the register's last bit. The header precedes the first register.
+            int at = (firstBit + REGISTER_BITS - 1) / Byte.SIZE - 1;
+            int shift = firstBit - at * Byte.SIZE;
+            int bits = current.getShort(at);
+            if ((bits >> shift & REGISTER_MASK) < rankOf(hash)) {
+                if (changed == null) {
+                    changed = stored.toByteArray();
+                    current = ByteBuffer.wrap(changed).order(ByteOrder.LITTLE_ENDIAN);
+                }
+                current.putShort(at, (short) (bits & ~(REGISTER_MASK << shift) | rankOf(hash) << shift));
+                current.putLong(COUNT_AT, STALE_COUNT);
+            }
+        }
+        return Optional.ofNullable(changed).map(UnsafeByteOperations::unsafeWrap);
+    }
+
+    private static int indexOf(long hash) {
+        return (int) hash & REGISTERS - 1;
+    }
+
+    private static int rankOf(long hash) {
+        return 1 + Math.min(Long.numberOfTrailingZeros(hash >>> INDEX_BITS), RANK_BITS);
     }
 
     private void raise(int index, int value) {
@@ -190,7 +233,7 @@ final class HyperLogLog {
     ByteString encode() {
         var out = ByteBuffer.allocate(DENSE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         MAGIC.copyTo(out);
-        out.putLong(COUNT_AT, Long.MIN_VALUE);
+        out.putLong(COUNT_AT, STALE_COUNT);
         if (!isDense && writeSparse(out.put(ENCODING_AT, SPARSE).position(HEADER_BYTES))) {
             return ByteString.copyFrom(out.flip());
         }

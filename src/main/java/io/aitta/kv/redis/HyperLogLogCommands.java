@@ -9,6 +9,7 @@ import io.aitta.kv.Rejected;
 import io.aitta.kv.Strings;
 import io.aitta.kv.redis.DataCommand.Action;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 
 /** Commands on strings that hold a {@link HyperLogLog}. */
@@ -23,16 +24,24 @@ final class HyperLogLogCommands {
 
     private static Action add(Invocation call) {
         return keys -> {
-            var sketch = union(keys, List.of(call.bytes(1)));
-            boolean isChanged = keys.get(call.bytes(1)).isEmpty();
-            for (var element : call.from(2)) {
-                isChanged |= sketch.add(element);
-            }
-            if (isChanged) {
-                store(call, keys, sketch);
-            }
-            return Replies.flag(isChanged);
+            var stored = Strings.get(keys, call.bytes(1));
+            var changed = stored.isPresent() && HyperLogLog.isDense(stored.get())
+                    ? HyperLogLog.addToDense(stored.get(), call.from(2))
+                    : addToSparse(stored, call.from(2));
+            changed.ifPresent(value -> store(call, keys, value));
+            return Replies.flag(changed.isPresent());
         };
+    }
+
+    /** Returns the string to store; empty if the key exists and no register has changed. */
+    private static Optional<ByteString> addToSparse(Optional<ByteString> stored, List<ByteString> elements) {
+        var sketch = new HyperLogLog();
+        stored.ifPresent(sketch::merge);
+        boolean isChanged = stored.isEmpty();
+        for (var element : elements) {
+            isChanged |= sketch.add(element);
+        }
+        return isChanged ? Optional.of(sketch.encode()) : Optional.empty();
     }
 
     /** Redis caches the count in the string. Here that would turn a read into a replicated write. */
@@ -51,7 +60,7 @@ final class HyperLogLogCommands {
 
     private static Action merge(Invocation call) {
         return keys -> {
-            store(call, keys, union(keys, call.from(1)));
+            store(call, keys, union(keys, call.from(1)).encode());
             return Replies.OK;
         };
     }
@@ -65,8 +74,7 @@ final class HyperLogLogCommands {
         return union;
     }
 
-    private static void store(Invocation call, KeySpace keys, HyperLogLog sketch) {
-        var value = sketch.encode();
+    private static void store(Invocation call, KeySpace keys, ByteString value) {
         if (value.size() > call.table().getMaxValueBytes()) {
             throw RedisException.tooLarge("string", call.table().getMaxValueBytes());
         }

@@ -8,10 +8,13 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
 
 /**
  * A hash, for gRPC and Redis alike. A field has one row, and two more if it has an expiry time:
@@ -144,6 +147,25 @@ public final class HashValue {
             var name = fieldOf(row).orElseThrow();
             return isExpired(name) || visitor.test(name, value);
         });
+    }
+
+    /**
+     * Draws the names of distinct random fields, each with a few hundred seeks: see {@link RowSampler}.
+     *
+     * @param count at most half of the number of fields
+     * @return empty if the draw has failed, which is rare unless most fields have expired and are not removed yet
+     */
+    public Optional<Set<ByteString>> sample(int count, RandomGenerator random) {
+        var sampler = new RowSampler(rows, TIMES, rows.size() - 2 * expiring, random);
+        var names = new LinkedHashSet<ByteString>();
+        while (names.size() < count) {
+            var row = sampler.draw(drawn -> !isExpired(fieldOf(drawn).orElseThrow()));
+            if (row.isEmpty()) {
+                return Optional.empty();
+            }
+            names.add(fieldOf(row.get()).orElseThrow());
+        }
+        return Optional.of(names);
     }
 
     private boolean hasExpiredFields() {

@@ -201,6 +201,15 @@ public final class RowLayout {
         return Arrays.copyOf(rowKey, rowKey.length + 1);
     }
 
+    /** A key above {@code first} and not above {@code last}, halfway between them in the first byte that differs. */
+    public static byte[] between(byte[] first, byte[] last) {
+        int at = Arrays.mismatch(first, last);
+        int low = at == first.length ? -1 : Byte.toUnsignedInt(first[at]);
+        byte[] middle = Arrays.copyOf(last, at + 1);
+        middle[at] = (byte) ((low + Byte.toUnsignedInt(last[at]) + 1) / 2);
+        return middle;
+    }
+
     public static byte[] value(ByteString key) {
         return row(bucketFor(key), VALUE, key);
     }

@@ -110,6 +110,37 @@ class CollectionsTest {
         assertThat(redis.list(command + " k -9")).hasSize(9);
     }
 
+    /** More than half of the names begin with 1, and the three other fields are right below the root of the tree. */
+    @Test
+    void randomFieldsOfALargeHashAreSpreadEvenlyAndFoundWithoutAWalk() {
+        fill("hset k", "# v", 20_000);
+        redis.call("hset k ! v a v \u00ff v");
+        redis.state.readBytes = 0;
+        int[] quarters = new int[4];
+        for (int i = 0; i < 400; i++) {
+            String name = (String) redis.call("hrandfield k");
+            if (Character.isDigit(name.charAt(0))) {
+                quarters[Integer.parseInt(name) / 5_000]++;
+            }
+        }
+        assertThat(IntStream.of(quarters).sum()).isGreaterThan(397);
+        assertThat(IntStream.of(quarters)).allMatch(count -> count > 65 && count < 135);
+        // A row has three bytes, and a walk would read half of the rows on average.
+        assertThat(redis.state.readBytes / 400 / 3).isLessThan(1_000);
+        assertThat(redis.list("hrandfield k 2 withvalues")).hasSize(4).filteredOn("v"::equals).hasSize(2);
+        assertThat(redis.list("hrandfield k -2")).hasSize(2);
+        assertThat(redis.list("hrandfield k 0")).isEmpty();
+    }
+
+    @Test
+    void theMemoryUsageOfALargeCollectionIsEstimatedFromASample() {
+        fill("rpush k", "value", 5_000);
+        var exact = redis.call("memory usage k samples 0");
+        redis.state.readBytes = 0;
+        assertThat(redis.call("memory usage k")).isEqualTo(exact);
+        assertThat(redis.state.readBytes).isLessThan(10_000);
+    }
+
     @Test
     void anEditInTheMiddleOfALongListWritesOneRow() {
         fill("rpush k", "#", 400);

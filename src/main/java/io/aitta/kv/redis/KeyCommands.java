@@ -23,6 +23,9 @@ final class KeyCommands {
     /** The longest value that Redis calls "embstr". */
     private static final int LONGEST_EMBEDDED = 44;
 
+    /** MEMORY USAGE reads this many rows of a collection, unless it is asked for all. */
+    private static final int SAMPLED_ROWS = 1024;
+
     private KeyCommands() {}
 
     static void register(Registry registry) {
@@ -287,6 +290,7 @@ final class KeyCommands {
             throw RedisException.syntax();
         }
         var key = call.bytes(2);
+        long maxRows = call.size() == 5 && call.integer(4) == 0 ? Long.MAX_VALUE : SAMPLED_ROWS;
         return keys -> {
             var current = keys.get(key);
             if (current.isEmpty()) {
@@ -300,19 +304,18 @@ final class KeyCommands {
             return Replies.integer(ownBytes
                     + (rows == 0
                             ? 0
-                            : estimateBytes(call.open(keys, 2, current.get().getType()), rows)));
+                            : estimateBytes(call.open(keys, 2, current.get().getType()), rows, maxRows)));
         };
     }
 
     /** As in Redis, the size of a large collection is estimated from its first rows. */
-    private static long estimateBytes(Elements collection, long rows) {
+    private static long estimateBytes(Elements collection, long rows, long maxRows) {
         long[] bytes = {0};
         long[] visited = {0};
-        collection.visit((name, value) -> {
+        boolean isSample = collection.visit((name, value) -> {
             bytes[0] += name.size() + value.size();
-            return bytes[0] + ++visited[0] * Aggregate.ITEM_BYTES < Invocation.SAMPLE_BYTES;
+            return ++visited[0] < maxRows && bytes[0] + visited[0] * Aggregate.ITEM_BYTES < Invocation.SAMPLE_BYTES;
         });
-        boolean isSample = bytes[0] + visited[0] * Aggregate.ITEM_BYTES >= Invocation.SAMPLE_BYTES;
         return isSample ? Math.round((double) bytes[0] / visited[0] * rows) : bytes[0];
     }
 }

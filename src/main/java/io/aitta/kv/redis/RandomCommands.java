@@ -14,6 +14,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
@@ -28,6 +29,9 @@ final class RandomCommands {
 
     /** Finding a member of a sorted set by its rank costs about as much as walking over this many. */
     private static final int STEPS_PER_RANK = 64;
+
+    /** Drawing a random field of a hash by seeks costs about as much as walking over this many. */
+    private static final int STEPS_PER_FIELD = 8192;
 
     /**
      * @param fetch returns the reply's elements for each of the ranks, in their order
@@ -118,21 +122,30 @@ final class RandomCommands {
 
     private static Population hash(Invocation call, KeySpace keys, boolean withValues) throws Rejected {
         var hash = HashCommands.open(call, keys);
+        long size = hash.size();
         Function<SortedSet<Long>, List<RedisReply[]>> fetch = ranks -> {
             var found = new ArrayList<RedisReply[]>();
+            BiConsumer<ByteString, ByteString> add = (name, value) -> found.add(
+                    withValues ? held(call, Replies.bulk(name), Replies.bulk(value)) : held(call, Replies.bulk(name)));
+            // A hash has no index by rank. The ranks are random, so any distinct random fields can stand for them.
+            if (size / STEPS_PER_FIELD >= ranks.size() && !ranks.isEmpty()) {
+                hash.sample(ranks.size(), keys.random())
+                        .ifPresent(names -> names.forEach(
+                                name -> add.accept(name, hash.get(name).orElseThrow())));
+            }
+            if (found.size() == ranks.size()) {
+                return found;
+            }
             long[] rank = {0};
             hash.visit(ByteString.EMPTY, (name, value) -> {
                 if (ranks.contains(rank[0]++)) {
-                    found.add(
-                            withValues
-                                    ? held(call, Replies.bulk(name), Replies.bulk(value))
-                                    : held(call, Replies.bulk(name)));
+                    add.accept(name, value);
                 }
                 return found.size() < ranks.size();
             });
             return found;
         };
-        return new Population(hash.size(), fetch, HashCommands.all(call, true, withValues));
+        return new Population(size, fetch, HashCommands.all(call, true, withValues));
     }
 
     private static Population sortedSet(Invocation call, KeySpace keys, boolean withScores) throws Rejected {

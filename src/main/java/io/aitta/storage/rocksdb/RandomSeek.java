@@ -45,7 +45,7 @@ final class RandomSeek {
     private static byte[] choose(RowSnapshot rows, byte[] first, byte[] last) throws RocksDBException {
         var random = ThreadLocalRandom.current();
         while (!Arrays.equals(first, last)) {
-            byte[] middle = between(first, last);
+            byte[] middle = RowLayout.between(first, last);
             long lower = rows.approximateBytes(first, middle) + MIN_WEIGHT_BYTES;
             long upper = rows.approximateBytes(middle, RowLayout.after(last)) + MIN_WEIGHT_BYTES;
             var few = lower + upper < MIN_ESTIMATED_BYTES ? listIfFew(rows, first, last) : List.<byte[]>of();
@@ -60,15 +60,6 @@ final class RandomSeek {
             }
         }
         return first;
-    }
-
-    /** A key above {@code first} and not above {@code last}, halfway between them in the first byte that differs. */
-    private static byte[] between(byte[] first, byte[] last) {
-        int at = Arrays.mismatch(first, last);
-        int low = at == first.length ? -1 : Byte.toUnsignedInt(first[at]);
-        byte[] middle = Arrays.copyOf(last, at + 1);
-        middle[at] = (byte) ((low + Byte.toUnsignedInt(last[at]) + 1) / 2);
-        return middle;
     }
 
     /** The row keys from {@code first} to {@code last}, inclusive; none if they are too many. */

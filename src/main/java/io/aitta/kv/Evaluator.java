@@ -64,7 +64,8 @@ import java.util.function.ToIntFunction;
  * empty range or of no expired keys. A rejected operation changes nothing.
  *
  * <p>Writers pay for expiry: for each key or field that they give an expiry time, the following entries remove two expired
- * ones, if there are any, before they take further operations. So no write rate can make expired keys pile up.
+ * ones, if there are any, before they take further operations that write expiry times. So no write rate can make expired
+ * keys pile up. Other operations share those entries, unless they are queued behind an operation that has to wait.
  *
  * <p>A {@link Request} is evaluated up to some operation, and is never continued in another entry. So whatever is committed
  * of it is a prefix, and its sender can keep its writes in order.
@@ -192,6 +193,9 @@ public final class Evaluator {
     /** How many expired keys must be removed for the expiry times that were written. */
     private long owedRemovals;
 
+    /** Whether an operation waits for the owed removals. It is not evaluated again before they are done. */
+    private boolean isWriterWaiting;
+
     /** How often the rows of the next removal have been loaded, and whether the last of these loads has ended. */
     private int removalLoads;
 
@@ -272,12 +276,24 @@ public final class Evaluator {
         if (isRemovalDue() && !batch.hasServedWaiter) {
             batch.removeExpired();
         }
-        for (var request : requests) {
-            if (isRemovalDue() || !batch.add(request)) {
-                break;
+        batch.admitsExpiryTimes = !isRemovalDue();
+        isWriterWaiting &= !batch.admitsExpiryTimes;
+        if (batch.admitsExpiryTimes || batch.hasRemoved && !isWriterWaiting) {
+            for (var request : requests) {
+                if (!batch.add(request)) {
+                    break;
+                }
             }
         }
         return batch.finish();
+    }
+
+    private static long expiryTimesIn(List<Change> changes) {
+        long times = 0;
+        for (var change : changes) {
+            times += (change.getExpiresAtMillis() == 0 ? 0 : 1) + HashValue.timesIn(change);
+        }
+        return times;
     }
 
     private boolean isRemovalDue() {
@@ -486,6 +502,7 @@ public final class Evaluator {
         private long outcomeBytes;
 
         private boolean hasRemoved;
+        private boolean admitsExpiryTimes;
         private boolean isStarved;
 
         /** Whether the outcome of the last operation is in its own session. */
@@ -530,7 +547,11 @@ public final class Evaluator {
         }
 
         private boolean isEmpty() {
-            return operations == 0 && !hasServedWaiter && !hasRemoved;
+            return !hasOutcomes() && !hasRemoved;
+        }
+
+        private boolean hasOutcomes() {
+            return operations > 0 || hasServedWaiter;
         }
 
         /** Returns false if the entry is full. */
@@ -546,7 +567,7 @@ public final class Evaluator {
             for (byte[] operation : request.operations()) {
                 int tag = request.tags().isEmpty() ? 0 : request.tags().get(outcomes.size());
                 // An operation must not take the element of a waiter that did not fit.
-                byte[] outcome = !isEmpty() && (isFull() || waiters.next() != null)
+                byte[] outcome = hasOutcomes() && isFull() || !isEmpty() && waiters.next() != null
                         ? null
                         : addInOrder(operation, tag, deferredConnections);
                 if (outcome == null) {
@@ -663,6 +684,11 @@ public final class Evaluator {
             }
             if (outcome.hasRejected() || outcome.hasDeferred()) {
                 return admit(outcome);
+            }
+            if (!admitsExpiryTimes && expiryTimesIn(keys.ownChanges()) > 0) {
+                keys.rollBack();
+                isWriterWaiting = true;
+                return null;
             }
             int overhead = (stamp == null ? 0 : sessions.overheadOf(stamp))
                     + (operation.hasMarker() ? operation.getSerializedSize() : 0);
@@ -903,10 +929,7 @@ public final class Evaluator {
             var deliveries = respondToPolls();
             revision = keys.revision();
             timestampMillis = clock.millis();
-            for (var change : keys.changes()) {
-                long times = (change.getExpiresAtMillis() == 0 ? 0 : 1) + HashValue.timesIn(change);
-                owedRemovals += times * REMOVALS_PER_WRITE;
-            }
+            owedRemovals += expiryTimesIn(keys.changes()) * REMOVALS_PER_WRITE;
             mayHoldCollections = keys.mayHoldCollections();
             following = keys.following();
             var updates = sessions.takeUpdates();

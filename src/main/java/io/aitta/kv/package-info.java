@@ -6,7 +6,7 @@
  * <p>Keys expire by the time in the log entries, which is the primary's clock, kept within 5 s of the clocks of most
  * nodes. An expired key reads as missing at once; {@code ExpirySweeper} removes it later by an ordinary write. Writers
  * cannot outrun that: for each expiry time that they write, {@code Evaluator} removes two expired keys before it takes
- * further operations. Fields of hashes expire the same way: a key has one entry in the index, at the earliest of its
+ * further expiry times. Fields of hashes expire the same way: a key has one entry in the index, at the earliest of its
  * times ({@code Expiry}).
  *
  * <p>Each collection type ({@code HashValue}, {@code ListValue}, {@code SetValue}, {@code SortedSetValue},

@@ -120,6 +120,34 @@ class FieldExpiryTest {
                 .isEqualTo(1 + 3 * 1_900));
     }
 
+    @Test
+    void fieldsThatExpireTogetherHoldUpOnlyWritesOfExpiryTimes() {
+        String names = IntStream.range(0, 7_000).mapToObj(i -> " f" + i).collect(Collectors.joining());
+        redis.maxWriteBytes = 8 << 20;
+        redis.call("hset h kept 1" + names.replaceAll(" \\w+", "$0 v"));
+        redis.call("hpexpireat h 10 fields 7000" + names);
+        redis.nowMillis = 10;
+
+        assertThat(redis.call("set other 1")).isEqualTo("OK");
+        assertThat(events()).containsExactly("hexpired", "");
+
+        assertThat(redis.call("set other 2 px 100")).isEqualTo("OK");
+        assertThat(events()).containsExactly("hexpired", "hexpired", "hexpired", "");
+    }
+
+    @Test
+    void aRandomFieldOfALargeHashIsNotAnExpiredOne() {
+        String names = IntStream.range(0, 18_000).mapToObj(i -> " f" + i).collect(Collectors.joining());
+        String odd = IntStream.range(0, 9_000).mapToObj(i -> " f" + (2 * i + 1)).collect(Collectors.joining());
+        redis.maxWriteBytes = 8 << 20;
+        redis.call("hset h" + names.replaceAll(" \\w+", "$0 v"));
+        redis.call("hpexpireat h 10 fields 9000" + odd);
+        redis.nowMillis = 10;
+        for (int i = 0; i < 20; i++) {
+            assertThat((String) redis.call("hrandfield h")).matches("f\\d*[02468]");
+        }
+    }
+
     /** From Redis 7.4.7, as a listpack and as a hash table, and from Valkey 9. */
     @ParameterizedTest
     @ValueSource(

@@ -1,18 +1,22 @@
 package io.aitta.integrations.compare;
 
+import io.aitta.integrations.compare.ApplicationMeasurement.Application;
 import io.aitta.integrations.compare.LargeMeasurement.Load;
 import io.aitta.integrations.compare.Measurement.Result;
 import io.aitta.integrations.compare.Report.Column;
 import io.aitta.integrations.compare.Report.Section;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.ToDoubleFunction;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
  * Draws a report as SVG: one node on the left, three on the right. The bars of a row share a linear scale from 0. The
- * section on data larger than memory comes from another run, so either part can be replaced without the other's results.
+ * parts on applications and on data larger than memory come from other runs, so each can be replaced without the results of
+ * the others.
  */
 final class Chart {
     private static final int WIDTH = 800;
@@ -46,11 +50,18 @@ final class Chart {
             %5$s</svg>
             """;
 
-    /** The section on data larger than memory. Its groups are its height and its elements. */
-    private static final Pattern LARGE_DATA =
-            Pattern.compile("<g id='large' data-height='(\\d+)'[^>]*>\n(.*?)</g>\n", Pattern.DOTALL);
+    // The ids of the parts.
+    private static final String APPLICATIONS = "applications";
+    private static final String LARGE_DATA = "large";
+
+    /** The groups are a part's id, its height and its elements. */
+    private static final Pattern PART =
+            Pattern.compile("<g id='(\\w+)' data-height='(\\d+)'[^>]*>\n(.*?)</g>\n", Pattern.DOTALL);
 
     private static final Pattern HEIGHT = Pattern.compile(" height=\"(\\d+)\" viewBox");
+
+    /** What a subcommand adds below the main chart. */
+    private record Part(String elements, int height) {}
 
     private final StringBuilder body = new StringBuilder();
     private int y = 36;
@@ -61,84 +72,126 @@ final class Chart {
         return new Chart().draw(report);
     }
 
-    /** Adds the section on data larger than memory to a chart, or replaces that section. */
+    /** Adds the part on applications to a chart, or replaces that part. */
+    static String withApplications(String chart, ApplicationReport report) {
+        var part = new Chart();
+        part.draw(report);
+        return withParts(chart, Map.of(APPLICATIONS, part.asPart()));
+    }
+
+    /** Adds the part on data larger than memory to a chart, or replaces that part. */
     static String withLargeData(String chart, LargeReport report) {
-        var section = new Chart();
-        section.draw(report);
-        return withLargeData(chart, section.body.toString(), section.y + 20);
+        var part = new Chart();
+        part.draw(report);
+        return withParts(chart, Map.of(LARGE_DATA, part.asPart()));
     }
 
-    /** Copies the section on data larger than memory from an older chart, if that has one. */
-    static String withLargeDataOf(String chart, String older) {
-        var section = LARGE_DATA.matcher(older);
-        return section.find() ? withLargeData(chart, section.group(2), Integer.parseInt(section.group(1))) : chart;
+    /** Copies the parts of the subcommands from an older chart, if that has any. */
+    static String withPartsOf(String chart, String older) {
+        return withParts(chart, partsOf(older));
     }
 
-    private static String withLargeData(String chart, String elements, int sectionHeight) {
-        int oldHeight = firstNumber(HEIGHT, chart);
-        int top = oldHeight - firstNumber(LARGE_DATA, chart);
-        int height = top + sectionHeight;
-        String section = Report.format(
-                "<g id='large' data-height='%d' transform='translate(0 %d)'>\n%s</g>\n", sectionHeight, top, elements);
-        return LARGE_DATA
-                .matcher(chart)
+    private Part asPart() {
+        return new Part(body.toString(), y + 20);
+    }
+
+    private static Map<String, Part> partsOf(String chart) {
+        var parts = new HashMap<String, Part>();
+        for (var found = PART.matcher(chart); found.find(); ) {
+            parts.put(found.group(1), new Part(found.group(3), Integer.parseInt(found.group(2))));
+        }
+        return parts;
+    }
+
+    /** @param replacements by id. The chart keeps its other parts */
+    private static String withParts(String chart, Map<String, Part> replacements) {
+        var parts = partsOf(chart);
+        int oldHeight = Integer.parseInt(
+                HEIGHT.matcher(chart).results().findFirst().orElseThrow().group(1));
+        int height = oldHeight - parts.values().stream().mapToInt(Part::height).sum();
+        parts.putAll(replacements);
+        var groups = new StringBuilder();
+        for (String id : List.of(APPLICATIONS, LARGE_DATA)) {
+            Part part = parts.get(id);
+            if (part != null) {
+                groups.append(Report.format(
+                        "<g id='%s' data-height='%d' transform='translate(0 %d)'>\n%s</g>\n",
+                        id, part.height, height, part.elements));
+                height += part.height;
+            }
+        }
+        return PART.matcher(chart)
                 .replaceAll("")
                 .replace(size(oldHeight), size(height))
                 .replace("height=\"" + (oldHeight - 1) + "\" rx", "height=\"" + (height - 1) + "\" rx")
-                .replace("</svg>", section + "</svg>");
-    }
-
-    /** 0 if the pattern is not found. */
-    private static int firstNumber(Pattern pattern, String chart) {
-        var found = pattern.matcher(chart);
-        return found.find() ? Integer.parseInt(found.group(1)) : 0;
+                .replace("</svg>", groups + "</svg>");
     }
 
     private static String size(int height) {
         return Report.format("height=\"%2$d\" viewBox=\"0 0 %1$d %2$d\"", WIDTH, height);
     }
 
-    private void draw(LargeReport report) {
-        y = 16;
-        text("strong", MARGIN, y, "Larger than memory");
-        text("strong", ONE_NODE_LEFT, y, "one node, per second");
-        text("strong", THREE_NODES_LEFT, y, "cost; shorter is better");
-        y += 8;
-        row(
-                report,
-                "loading",
-                new Figure(LargeMeasurement::loadMegabytesPerSecond, " MB"),
-                new Figure(measured -> measured.storeBytes() / 1e6, " MB on disk"));
-        for (Load load : Load.values()) {
+    private void draw(ApplicationReport report) {
+        heading("Applications", "latency; shorter is better");
+        for (Application application : Application.values()) {
             row(
-                    report,
-                    load.label,
-                    new Figure(measured -> measured.results().get(load).perSecond(), ""),
-                    new Figure(measured -> measured.results().get(load).p99Micros() / 1e3, " ms, p99"));
+                    ApplicationReport.SYSTEMS,
+                    report.measurements(),
+                    application.label,
+                    new Figure<>(measured -> measured.results().get(application).perSecond(), ""),
+                    new Figure<>(measured -> measured.results().get(application).p99Micros() / 1e3, " ms, p99"));
         }
         notes(report.notes());
     }
 
-    private record Figure(ToDoubleFunction<LargeMeasurement> value, String unit) {}
+    private void draw(LargeReport report) {
+        heading("Larger than memory", "cost; shorter is better");
+        row(
+                LargeReport.SYSTEMS,
+                report.measurements(),
+                "loading",
+                new Figure<>(LargeMeasurement::loadMegabytesPerSecond, " MB"),
+                new Figure<>(measured -> measured.storeBytes() / 1e6, " MB on disk"));
+        for (Load load : Load.values()) {
+            row(
+                    LargeReport.SYSTEMS,
+                    report.measurements(),
+                    load.label,
+                    new Figure<>(measured -> measured.results().get(load).perSecond(), ""),
+                    new Figure<>(measured -> measured.results().get(load).p99Micros() / 1e3, " ms, p99"));
+        }
+        notes(report.notes());
+    }
 
-    private void row(LargeReport report, String label, Figure rate, Figure cost) {
-        int rowHeight = LargeReport.SYSTEMS.size() * BAR_PITCH + 2 * ROW_PADDING;
+    private void heading(String title, String costTitle) {
+        y = 16;
+        text("strong", MARGIN, y, title);
+        text("strong", ONE_NODE_LEFT, y, "one node, per second");
+        text("strong", THREE_NODES_LEFT, y, costTitle);
+        y += 8;
+    }
+
+    /** @param <M> what was measured of one system */
+    private record Figure<M>(ToDoubleFunction<M> value, String unit) {}
+
+    private <M> void row(
+            List<Contender> systems, Map<Contender, M> measurements, String label, Figure<M> rate, Figure<M> cost) {
+        int rowHeight = systems.size() * BAR_PITCH + 2 * ROW_PADDING;
         add("<line class='grid' x1='%d' y1='%d' x2='%d' y2='%d'/>", MARGIN, y, WIDTH - MARGIN, y);
         text("label", MARGIN, y + rowHeight / 2 + 4, label);
-        bars(report, rate, ONE_NODE_LEFT, LONGEST_BAR);
-        bars(report, cost, THREE_NODES_LEFT, LONGEST_BAR * 3 / 4);
+        bars(systems, measurements, rate, ONE_NODE_LEFT, LONGEST_BAR);
+        bars(systems, measurements, cost, THREE_NODES_LEFT, LONGEST_BAR * 3 / 4);
         y += rowHeight;
     }
 
-    private void bars(LargeReport report, Figure figure, int left, int longest) {
-        double largest = report.measurements().values().stream()
-                .mapToDouble(figure.value)
-                .max()
-                .orElse(1);
+    private <M> void bars(
+            List<Contender> systems, Map<Contender, M> measurements, Figure<M> figure, int left, int longest) {
+        double largest =
+                measurements.values().stream().mapToDouble(figure.value).max().orElse(1);
         int top = y + ROW_PADDING;
-        for (Contender system : LargeReport.SYSTEMS) {
-            if (report.of(system).isPresent()) {
-                double value = figure.value.applyAsDouble(report.of(system).orElseThrow());
+        for (Contender system : systems) {
+            if (measurements.containsKey(system)) {
+                double value = figure.value.applyAsDouble(measurements.get(system));
                 long width = Math.max(1, Math.round(longest * value / largest));
                 String number = value < 10 ? Report.format("%.1f", value) : Measurement.rounded(value);
                 bar(new Column("", system, 1), left, top + 1, width);

@@ -22,7 +22,7 @@ import picocli.CommandLine.Option;
 /** The program behind {@code deploy/compare}: a {@link Trial} of each {@link Contender}, and then a {@link Report}. */
 @Command(
         name = "deploy/compare",
-        subcommands = {LargeCompare.class, RecoveryTrial.class},
+        subcommands = {ApplicationCompare.class, LargeCompare.class, RecoveryTrial.class},
         sortOptions = false,
         usageHelpWidth = 100,
         description = {
@@ -188,7 +188,7 @@ public final class Compare implements Callable<Integer> {
             Path page = HOME.resolve("docs/PERFORMANCE.md");
             Files.writeString(page, report.insertedInto(Files.readString(page)));
             Path published = HOME.resolve(CHART);
-            Files.writeString(published, Chart.withLargeDataOf(chart, Files.readString(published)));
+            Files.writeString(published, Chart.withPartsOf(chart, Files.readString(published)));
             System.err.println("updated docs/PERFORMANCE.md and its chart; check the figures that README.md quotes");
         }
     }

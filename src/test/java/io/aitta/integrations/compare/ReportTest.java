@@ -108,7 +108,7 @@ class ReportTest {
 
         String earlier = Chart.withLargeData(chart, large(1_000, false));
         assertThat(Chart.withLargeData(earlier, large(30_000, true))).isEqualTo(extended);
-        assertThat(Chart.withLargeDataOf(chart, extended)).isEqualTo(extended);
+        assertThat(Chart.withPartsOf(chart, extended)).isEqualTo(extended);
     }
 
     @Test
@@ -128,8 +128,44 @@ class ReportTest {
     void theDocsHaveAPlaceForTheResultsOfEachSubcommand() throws Exception {
         assertThat(Report.inserted("large", "| new |", Files.readString(Path.of("docs/PERFORMANCE.md"))))
                 .containsOnlyOnce("| new |");
+        assertThat(Report.inserted("applications", "| new |", Files.readString(Path.of("docs/PERFORMANCE.md"))))
+                .containsOnlyOnce("| new |");
         assertThat(Report.inserted("recovery", "| new |", Files.readString(Path.of("docs/DEPLOYMENT.md"))))
                 .containsOnlyOnce("| new |");
+    }
+
+    @Test
+    void theApplicationsComeBeforeLargeDataInTheChartWhicheverIsMeasuredFirst() throws Exception {
+        String chart = Chart.svg(REPORT);
+        String both = Chart.withApplications(Chart.withLargeData(chart, large(30_000, true)), applications());
+        assertThat(Chart.withLargeData(Chart.withApplications(chart, applications()), large(30_000, true)))
+                .isEqualTo(both);
+        assertThat(Chart.withPartsOf(chart, both)).isEqualTo(both);
+        assertThat(both).containsSubsequence("id='applications'", "id='large'");
+        assertThat(in(both, "/*/@height - sum(//@data-height)")).isEqualTo(inChart("/*/@height"));
+        assertThat(in(both, "//*[@id='applications']/*[@class='aitta'][1]/@width"))
+                .isEqualTo("110");
+    }
+
+    @Test
+    void theReportOnApplicationsNamesASystemThatIsMissingOrCold() {
+        assertThat(applications().markdown())
+                .contains(
+                        "| BullMQ jobs | 1,000 (0.4, 3.0) | 2,000 (0.4, 3.0) | **0.5×** | – | – |",
+                        "warm-up was over: Aitta.",
+                        "Failed or not run: kvrocks-1.");
+    }
+
+    private static ApplicationReport applications() {
+        return new ApplicationReport(new EnumMap<>(Map.of(
+                Contender.AITTA_1, applications("Aitta", 1_000, false),
+                Contender.REDIS_1, applications("Redis", 2_000, true))));
+    }
+
+    private static ApplicationMeasurement applications(String name, double perSecond, boolean level) {
+        var results = Maps.toMap(
+                EnumSet.allOf(ApplicationMeasurement.Application.class), any -> new Result(perSecond, 400, 3_000));
+        return new ApplicationMeasurement(name, "synced", List.of("2 cores"), 30, level, results);
     }
 
     private static LargeReport large(double aittaPerSecond, boolean complete) {

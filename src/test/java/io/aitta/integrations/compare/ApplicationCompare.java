@@ -170,7 +170,10 @@ final class ApplicationCompare implements Callable<Integer> {
     private Map<Application, Result> run(Server server, String phase, Duration time)
             throws IOException, InterruptedException {
         var results = new EnumMap<Application, Result>(Application.class);
-        results.put(Application.JOBS, new BullJobs(server.port()).run(IN_FLIGHT, time));
+        var jobs = new BullJobs(server.port());
+        if (jobs.isSupported()) {
+            results.put(Application.JOBS, jobs.run(IN_FLIGHT, time));
+        }
         results.put(Application.SESSIONS, new WebSessions(server.port(), sessions).run(IN_FLIGHT, time));
         results.forEach((application, result) ->
                 System.err.printf("%s, %s: %-22s %s/s%n", server.name(), phase, application.label, result.rate()));

@@ -13,6 +13,7 @@ import java.util.Map;
  * @param settings what else decides its speed or its durability
  * @param conditions lines about the machine and the loads, which are the same for all systems of one run
  * @param level whether the rate had stopped rising when the warm-up ended
+ * @param results without the jobs if the system cannot run BullMQ
  */
 record ApplicationMeasurement(
         String name,

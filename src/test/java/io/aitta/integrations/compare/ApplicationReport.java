@@ -1,10 +1,12 @@
 package io.aitta.integrations.compare;
 
+import com.google.common.collect.Maps;
 import io.aitta.integrations.compare.ApplicationMeasurement.Application;
 import io.aitta.integrations.compare.Measurement.Result;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -25,6 +27,12 @@ record ApplicationReport(Map<Contender, ApplicationMeasurement> measurements) {
                 "Still getting faster when the time for the warm-up was over: ",
                 measurements.values().stream()
                         .filter(measured -> !measured.level())
+                        .map(ApplicationMeasurement::name));
+        Report.addList(
+                notes,
+                "Cannot run BullMQ, because it rejects XADD with approximate trimming: ",
+                measurements.values().stream()
+                        .filter(measured -> !measured.results().containsKey(Application.JOBS))
                         .map(ApplicationMeasurement::name));
         Report.addList(notes, "Failed or not run: ", SYSTEMS.stream().filter(one -> !measurements.containsKey(one)));
         return notes;
@@ -56,8 +64,13 @@ record ApplicationReport(Map<Contender, ApplicationMeasurement> measurements) {
         return text.toString();
     }
 
+    /** The results of the systems that have run an application. */
+    Map<Contender, Result> results(Application application) {
+        var all = Maps.transformValues(measurements, measured -> measured.results().get(application));
+        return Maps.filterValues(all, Objects::nonNull);
+    }
+
     private Optional<Result> result(Contender system, Application application) {
-        return Optional.ofNullable(measurements.get(system))
-                .map(measured -> measured.results().get(application));
+        return Optional.ofNullable(results(application).get(system));
     }
 }

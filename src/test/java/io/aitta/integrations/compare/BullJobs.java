@@ -7,6 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Protocol;
+import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
  * The load of a job queue: runs {@code bullmq-jobs.cjs} in Node.js.
@@ -29,6 +32,16 @@ record BullJobs(int port) {
             throw new IllegalStateException("BullMQ is not in " + MODULES + "; install Node.js 20 or newer with npm");
         }
         return Measurement.JSON.readTree(description.toFile()).get("version").asText();
+    }
+
+    /** Kvrocks up to 2.15 rejects the approximate trimming that BullMQ uses for its events (apache/kvrocks#3402). */
+    boolean isSupported() {
+        try (var server = new Jedis(NodePlan.HOST, port, (int) Trial.TIMEOUT.toMillis())) {
+            server.sendCommand(Protocol.Command.XADD, "probe", "MAXLEN", "~", "1", "*", "field", "value");
+            return true;
+        } catch (JedisDataException rejected) {
+            return false;
+        }
     }
 
     /** @throws IllegalStateException if a command or a job fails, or the jobs do not complete in time */

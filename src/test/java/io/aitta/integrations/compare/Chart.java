@@ -136,10 +136,10 @@ final class Chart {
         for (Application application : Application.values()) {
             row(
                     ApplicationReport.SYSTEMS,
-                    report.measurements(),
+                    report.results(application),
                     application.label,
-                    new Figure<>(measured -> measured.results().get(application).perSecond(), ""),
-                    new Figure<>(measured -> measured.results().get(application).p99Micros() / 1e3, " ms, p99"));
+                    new Figure<Result>(Result::perSecond, ""),
+                    new Figure<Result>(result -> result.p99Micros() / 1e3, " ms, p99"));
         }
         notes(report.notes());
     }

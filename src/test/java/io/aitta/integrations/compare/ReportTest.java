@@ -156,6 +156,17 @@ class ReportTest {
                         "Failed or not run: kvrocks-1.");
     }
 
+    @Test
+    void theApplicationsOfASystemThatCannotRunBullMqHaveOnlyTheSessions() throws Exception {
+        var sessions = Map.of(ApplicationMeasurement.Application.SESSIONS, new Result(500, 400, 3_000));
+        var report = new ApplicationReport(Map.of(
+                Contender.KVROCKS_1, new ApplicationMeasurement("Kvrocks", "synced", List.of(), 30, true, sessions)));
+        assertThat(report.markdown()).contains("approximate trimming: Kvrocks.", "| BullMQ jobs | – | – | – | – | – |");
+        String chart = Chart.withApplications(Chart.svg(REPORT), report);
+        assertThat(in(chart, "count(//*[@id='applications']/*[@class='kvrocks'])"))
+                .isEqualTo("2");
+    }
+
     private static ApplicationReport applications() {
         return new ApplicationReport(new EnumMap<>(Map.of(
                 Contender.AITTA_1, applications("Aitta", 1_000, false),

@@ -7,6 +7,7 @@ import io.aitta.kv.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.rocksdb.RowCache.CleanRow;
 import io.aitta.storage.rocksdb.RowCache.Key;
+import io.aitta.storage.rocksdb.RowKeys.Range;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -19,7 +20,7 @@ import org.rocksdb.WriteBatch;
 
 /**
  * The rows and the apply state of one replica, behind the write-back {@link RowCache}. A read looks at the dirty rows,
- * then at the clean ones, then into RocksDB. Three rules keep that consistent:
+ * then at the clean ones, then into RocksDB. Four rules keep that consistent:
  *
  * <ol>
  *   <li>Dirty rows reach RocksDB in one batch with their apply state, and in the order of the log. So RocksDB always has
@@ -28,6 +29,10 @@ import org.rocksdb.WriteBatch;
  *       {@link #writeThrough written through}. It finds no dirty rows, and leaves no clean ones.
  *   <li>Clean rows are copies of RocksDB's, and a new generation begins before either changes. A reader uses and adds
  *       clean rows only while the generation is that of its dirty rows.
+ *   <li>Clean ranges serve visits of a collection without an iterator. They are never updated: each is valid only for the
+ *       readers of the generation in which it was read, from its first row to its last. A write-back begins one generation
+ *       before it changes RocksDB and another afterwards. In between, the frozen rows cover whatever a range has or lacks
+ *       of that change.
  * </ol>
  *
  * <p>One thread at a time may {@link #write}, or write through. Any thread reads and writes back. Methods that throw
@@ -158,7 +163,7 @@ class CachedRows {
         frozen.forEach((key, row) ->
                 cache.clean.asMap().compute(new Key(id, key), (same, old) -> old == null ? null : clean(row, epoch)));
         synchronized (this) {
-            state = new State(state.active, DirtyRows.none(frozen.applyState()), state.generation, state.epoch);
+            state = new State(state.active, DirtyRows.none(frozen.applyState()), state.generation + 1, state.epoch);
         }
         cache.release(frozen.bytes());
     }
@@ -272,7 +277,11 @@ class CachedRows {
                         reverse,
                         visitor,
                         older -> at.frozen.visit(
-                                from, to, reverse, older, oldest -> stored.visit(from, to, reverse, oldest)));
+                                from,
+                                to,
+                                reverse,
+                                older,
+                                oldest -> visitStored(at, stored, new Range(from, to), reverse, oldest)));
             }
 
             @Override
@@ -280,6 +289,58 @@ class CachedRows {
                 return stored.corrupt(evidence);
             }
         };
+    }
+
+    /** Visits the rows beneath the dirty ones: in clean ranges as far as those reach, and then in RocksDB. */
+    private boolean visitStored(
+            State at, RocksRows stored, Range wanted, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+        var collection = at.epoch != BYPASS && isCacheable(wanted) ? RowKeys.collectionAround(wanted) : null;
+        if (collection == null) {
+            return stored.visit(wanted.from(), wanted.to(), reverse, visitor);
+        }
+        var key = new Key(id, collection.from());
+        var known = validRanges(at, cache.clean.getIfPresent(key));
+        var rest = wanted;
+        for (var range = known.atStartOf(rest, reverse); range != null; range = known.atStartOf(rest, reverse)) {
+            boolean isStopped = range.visit(rest, reverse, visitor);
+            rest = range.restOf(rest, reverse);
+            if (isStopped || rest.isEmpty()) {
+                cache.admission.recordHit(key);
+                return isStopped;
+            }
+        }
+        if (!cache.admission.admitsMiss(key)) {
+            return stored.visit(rest.from(), rest.to(), reverse, visitor);
+        }
+        var load = new RangeLoad(stored, collection, cache.admission.rowsAhead());
+        boolean isStopped = load.visit(rest, reverse, visitor);
+        load.result().ifPresent(loaded -> keep(at, key, loaded));
+        return isStopped;
+    }
+
+    /** A clean range may keep these bounds, so they must be small. */
+    private static boolean isCacheable(Range wanted) {
+        return !wanted.isEmpty() && wanted.from().length + wanted.to().length <= RowCache.MAX_CLEAN_ROW_BYTES;
+    }
+
+    private CleanRanges validRanges(State at, RowCache.Clean cachedOrNull) {
+        return cachedOrNull instanceof CleanRanges ranges && isValidIn(at.generation, ranges)
+                ? ranges
+                : new CleanRanges(at.generation, List.of());
+    }
+
+    boolean isValidIn(long generation, CleanRanges ranges) {
+        return ranges.generation() == generation;
+    }
+
+    /** Caches a range, unless it is outdated, or was read without a snapshot and may have rows of a later generation. */
+    private void keep(State at, Key collection, CleanRange loaded) {
+        cache.clean
+                .asMap()
+                .compute(
+                        collection,
+                        (same, old) ->
+                                isCurrent(at.generation) ? validRanges(at, old).plus(loaded) : old);
     }
 
     /** As {@link #find}, and counts the hit or miss. */
@@ -295,9 +356,8 @@ class CachedRows {
         if (row == null) {
             row = at.frozen.get(key);
         }
-        if (row == null) {
-            var clean = cache.clean.getIfPresent(new Key(id, key));
-            row = clean != null && clean.epoch() == at.epoch && isCurrent(at.generation) ? clean.row() : null;
+        if (row == null && cache.clean.getIfPresent(new Key(id, key)) instanceof CleanRow clean) {
+            row = clean.epoch() == at.epoch && isCurrent(at.generation) ? clean.row() : null;
         }
         return row;
     }

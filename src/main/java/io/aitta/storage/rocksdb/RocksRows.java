@@ -24,6 +24,9 @@ final class RocksRows implements RowReader {
     /** A seek reads a block of every level, where filters let a get read one. */
     private static final int READS_PER_SEEK = 4;
 
+    /** The most tombstones and overwritten rows that {@link #peek} steps over to reach the next row. */
+    private static final int MAX_PEEK_SKIPS = 256;
+
     @FunctionalInterface
     private interface Read<T> {
         T with(ReadOptions options) throws RocksDBException;
@@ -146,6 +149,31 @@ final class RocksRows implements RowReader {
                 engine.guard().inside("read rows", () -> readsOnlyCaches ? fromCaches(visit) : visit.with(options));
         seek.end();
         return isStopped;
+    }
+
+    /**
+     * As {@link #visit}, for rows that nobody has asked for yet. It never waits for the disk: it stops before a block that is
+     * not cached, in a long run of tombstones, and before a row that is too large for the row cache.
+     *
+     * @return whether the iteration has stopped before the end of the range, for any reason
+     */
+    boolean peek(RowKeys.Range keys, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+        byte[] from = RowKeys.row(dataId, keys.from());
+        byte[] to = RowKeys.row(dataId, keys.to());
+        byte[] buffer = new byte[BUFFER_BYTES];
+        Engine.Visitor whileSmall = row ->
+                row.value(buffer) <= RowCache.MAX_CLEAN_ROW_BYTES && visitor.test(key(row, buffer), value(row, buffer));
+        return engine.guard().inside("read rows ahead", () -> {
+            try (var cheap = new ReadOptions(options)) {
+                cheap.setReadTier(ReadTier.BLOCK_CACHE_TIER).setMaxSkippableInternalKeys(MAX_PEEK_SKIPS);
+                return engine.visit(cheap, from, to, reverse, whileSmall);
+            } catch (RocksDBException e) {
+                if (e.getStatus() != null && e.getStatus().getCode() == Status.Code.Incomplete) {
+                    return true;
+                }
+                throw e;
+            }
+        });
     }
 
     /** Times an iteration up to its first row. The rest is mostly the visitor's work. */

@@ -62,14 +62,26 @@ class RowCache {
         }
     }
 
+    /** A copy of what RocksDB has. A row is cached under its key, and ranges under the start of their collection. */
+    sealed interface Clean permits CleanRow, CleanRanges {
+        /** The heap that it takes, besides its key and {@link #CLEAN_ROW_OVERHEAD}. */
+        int bytes();
+    }
+
     /**
      * @param row as in RocksDB; {@link io.aitta.kv.RowBatch#TOMBSTONE} if it has none
      * @param epoch the row is valid only while this is its replica's
      */
-    record CleanRow(byte[] row, long epoch) {}
+    record CleanRow(byte[] row, long epoch) implements Clean {
+        @Override
+        public int bytes() {
+            return row.length;
+        }
+    }
 
     final Engine engine;
-    final Cache<Key, CleanRow> clean;
+    final Cache<Key, Clean> clean;
+    final RangeAdmission admission;
     final LongAdder hits = new LongAdder();
     final LongAdder misses = new LongAdder();
 
@@ -87,12 +99,17 @@ class RowCache {
      * @param background runs write-backs
      */
     RowCache(Engine engine, long bytes, Executor background) {
+        this(engine, bytes, background, new RangeAdmission());
+    }
+
+    RowCache(Engine engine, long bytes, Executor background, RangeAdmission admission) {
         this.engine = engine;
+        this.admission = admission;
         this.background = background;
         maxDirtyBytes = Math.min(bytes / 4, MAX_DIRTY_BYTES);
         clean = Caffeine.newBuilder()
                 .maximumWeight(bytes - maxDirtyBytes)
-                .<Key, CleanRow>weigher((key, row) -> CLEAN_ROW_OVERHEAD + key.row().length + row.row().length)
+                .<Key, Clean>weigher((key, copy) -> CLEAN_ROW_OVERHEAD + key.row().length + copy.bytes())
                 // Waking another thread would cost more than the eviction that it does.
                 .executor(Runnable::run)
                 .build();

@@ -3,6 +3,7 @@ package io.aitta.storage.rocksdb;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.RowLayout;
 import io.aitta.kv.SlotRanges;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
@@ -32,6 +33,10 @@ final class RowKeys {
     record Range(byte[] from, byte[] to) {
         boolean contains(byte[] key) {
             return Arrays.compareUnsigned(from, key) <= 0 && Arrays.compareUnsigned(key, to) < 0;
+        }
+
+        boolean isEmpty() {
+            return Arrays.compareUnsigned(from, to) >= 0;
         }
 
         boolean overlaps(Range other) {
@@ -73,6 +78,26 @@ final class RowKeys {
                 .putInt(dataId)
                 .put(rowKey)
                 .array();
+    }
+
+    /**
+     * The keys of the one collection that has all the given keys; null if there is none. All keys are without a data id.
+     * The result begins with a key that no row has: the collection's prefix ({@link io.aitta.kv.FieldKey}) without the
+     * second of its two final zeros.
+     */
+    static Range collectionAround(Range keys) {
+        byte[] first = keys.from();
+        if (RowLayout.typeOf(first) != RowLayout.FIELD) {
+            return null;
+        }
+        for (int i = RowLayout.PREFIX_BYTES; i + 1 < first.length; i++) {
+            if (first[i] == 0 && first[i + 1] == 0) {
+                byte[] end = Arrays.copyOf(first, i + 2);
+                end[i + 1] = 1;
+                return Arrays.compareUnsigned(keys.to(), end) <= 0 ? new Range(Arrays.copyOf(first, i + 1), end) : null;
+            }
+        }
+        return null;
     }
 
     /** The inverse of {@link #row}. */

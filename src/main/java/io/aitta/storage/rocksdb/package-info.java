@@ -6,7 +6,8 @@
  * <p>A write-back row cache lies between a replica and RocksDB, and is invisible outside of this package. Applied rows
  * stay in the heap ({@code DirtyRows}) until they are many, or until a flush, a view or a change that RocksDB must make
  * itself needs them there. {@code CachedRows} states the rules that keep it consistent, and {@code RowCache} bounds its
- * memory.
+ * memory. It also keeps the ranges that are read again and again, such as the head of a queue ({@code RangeAdmission},
+ * {@code RangeLoad}). Those are copies in the heap, because an iterator that is kept for reuse would pin memtables and files.
  *
  * <p>While the disk is slow, a thread can ask to read only what the caches have ({@code DiskLatency}). The caller then has
  * other threads load the missing rows.

@@ -8,6 +8,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
 import io.aitta.kv.EffectsCodec;
+import io.aitta.kv.FieldKey;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.kv.RowBatch;
@@ -26,6 +27,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.NavigableSet;
 import java.util.Queue;
 import java.util.Random;
 import java.util.Set;
@@ -57,7 +59,15 @@ final class CacheWorld implements AutoCloseable {
         READER_IGNORES_GENERATION,
 
         /** An I/O thread adds the row that it has loaded, although a newer one was written back during its read. */
-        LOADED_ROW_IS_STALE
+        LOADED_ROW_IS_STALE,
+
+        /** A range that was read during a write-back is still used after it. */
+        RANGE_OUTLIVES_ITS_GENERATION,
+
+        SLOW_READER_USES_NEWER_RANGE,
+
+        /** A range is cached although a write-back has changed RocksDB between its first row and its last. */
+        LOADED_RANGE_IS_TORN
     }
 
     private enum Step {
@@ -69,22 +79,34 @@ final class CacheWorld implements AutoCloseable {
         VIEW,
 
         /** The read of a load has returned, and its row is about to be cached. */
-        LOADED
+        LOADED,
+
+        /** A visit without a snapshot has been overtaken by a write-back, and its range is about to be cached. */
+        RANGE_LOADED
     }
 
     private static final int CACHE_BYTES = 32 << 10;
     private static final HexFormat HEX = HexFormat.of();
 
+    /** What follows the bucket in the keys of a stream's rows: their type, and the start of the stream's name. */
+    private static final String STREAM_ROW = HEX.formatHex(new byte[] {RowLayout.FIELD, 's'});
+
+    private static final int STREAM_ENTRIES = 8;
+
     /** A replica's rows in hexadecimal, which sorts as the bytes do. */
     private static final class Model {
         final Map<Long, NavigableMap<String, String>> afterEntry = new HashMap<>(Map.of(0L, new TreeMap<>()));
         final Set<String> keysEverUsed = new TreeSet<>();
+
+        /** The rows of the streams are not among {@link #keysEverUsed}, because they would displace all others. */
+        final NavigableSet<String> streamKeysEverUsed = new TreeSet<>();
+
         NavigableMap<String, String> rows = new TreeMap<>();
 
         void reach(ReplicaStore replica, NavigableMap<String, String> next) {
             var slots = SlotRanges.of(replica.applyState());
             rows = new TreeMap<>(next.subMap(hex(first(slots)), hex(end(slots))));
-            keysEverUsed.addAll(rows.keySet());
+            rows.keySet().forEach(key -> (key.startsWith(STREAM_ROW, 2) ? streamKeysEverUsed : keysEverUsed).add(key));
             afterEntry.put(replica.applyState().getAppliedIndex(), rows);
         }
     }
@@ -99,13 +121,26 @@ final class CacheWorld implements AutoCloseable {
     private final Map<PartitionId, Model> models = new LinkedHashMap<>();
     private Step step = Step.WRITE;
     private boolean interleavesWriteBack;
+    private int lastStreamId;
 
     CacheWorld(long seed, Bug planted, Path directory) {
         this.random = new Random(seed);
         this.planted = planted;
         this.directory = directory;
         engine = Engine.open(directory.resolve("live"), 1 << 20, 64 << 20, new Corruption());
-        var cache = new RowCache(engine, CACHE_BYTES, background::add) {
+        // Most visits load a range, and a short one, so that ranges end in the middle of a collection.
+        var admission = new RangeAdmission() {
+            @Override
+            boolean admitsMiss(RowCache.Key collection) {
+                return random.nextInt(4) > 0;
+            }
+
+            @Override
+            int rowsAhead() {
+                return 1 + random.nextInt(4);
+            }
+        };
+        var cache = new RowCache(engine, CACHE_BYTES, background::add, admission) {
             @Override
             CachedRows create(long id, PartitionId partition, ApplyStateRecord applyState) {
                 return new FaultyRows(this, id, partition, applyState);
@@ -121,7 +156,7 @@ final class CacheWorld implements AutoCloseable {
         for (int i = 0; i < steps; i++) {
             var partition = anyPartition();
             step = Step.WRITE;
-            switch (random.nextInt(60)) {
+            switch (random.nextInt(72)) {
                 case 0, 1 -> deleteRange(partition);
                 case 2 -> split(partition);
                 case 3 -> install(anyPartition(), partition);
@@ -131,6 +166,8 @@ final class CacheWorld implements AutoCloseable {
                 case 8, 9, 10, 11 -> readSlowly(partition);
                 case 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23 -> writeBackInBackground();
                 case 24, 25 -> loadSlowly(partition);
+                case 26, 27, 28 -> readStreamSlowly(partition);
+                case 29, 30, 31, 32, 33, 34, 35, 36, 37 -> writeStream(partition);
                 default -> write(partition);
             }
             step = Step.WRITE;
@@ -178,6 +215,21 @@ final class CacheWorld implements AutoCloseable {
                     case 4, 5 -> Commands.write("hset", "h{" + key + "}", field, value);
                     default -> Commands.write("hdel", "h{" + key + "}", field);
                 });
+    }
+
+    private String streamOf(PartitionId partition) {
+        return "s{" + keysOf(partition).get(0) + "}";
+    }
+
+    /** Moves both ends of the partition's stream, or leaves a hole in it. Some entries are too large for a clean range. */
+    private void writeStream(PartitionId partition) {
+        String stream = streamOf(partition);
+        String value = "v".repeat(random.nextInt(30) == 0 ? 5_000 : 1);
+        apply(
+                partition,
+                random.nextInt(4) == 0
+                        ? Commands.write("xdel", stream, Math.max(0, lastStreamId - random.nextInt(STREAM_ENTRIES)))
+                        : Commands.write("xadd", stream, "maxlen", STREAM_ENTRIES, ++lastStreamId, "f", value));
     }
 
     private void deleteRange(PartitionId partition) {
@@ -266,6 +318,44 @@ final class CacheWorld implements AutoCloseable {
                 .isEqualTo(expected);
     }
 
+    /** Other readers load ranges after a slow read has begun, and after or during a write-back. */
+    private void readStreamSlowly(PartitionId partition) {
+        String stream = streamOf(partition);
+        var gets = List.of(
+                Commands.read(Commands.command("xrange", stream, "-", "+")),
+                Commands.read(Commands.command("xrevrange", stream, "+", "-")));
+        var replica = store.replica(partition);
+        var expected = replica.get(gets, 1);
+        Runnable meanwhile = () -> {
+            if (random.nextBoolean()) {
+                changeStreamAndWriteBack(partition);
+                checkStream(partition);
+            } else {
+                loadRangeSlowly(partition);
+            }
+        };
+        assertThat(replica.get(gets, 1, meanwhile))
+                .as("a slow read of a stream")
+                .isEqualTo(expected);
+    }
+
+    /** Visits the last row of the stream without a snapshot, as an I/O thread does. A write-back overtakes that visit. */
+    private void loadRangeSlowly(PartitionId partition) {
+        cleanRows.invalidateAll();
+        String prefix = streamPrefix(partition);
+        store.replica(partition).rows().visit(HEX.parseHex(prefix), HEX.parseHex(prefix + "ffff"), true, (key, row) -> {
+            changeStreamAndWriteBack(partition);
+            step = Step.RANGE_LOADED;
+            return false;
+        });
+        step = Step.WRITE;
+    }
+
+    private void changeStreamAndWriteBack(PartitionId partition) {
+        IntStream.range(0, 4).forEach(i -> writeStream(partition));
+        store.replica(partition).view().close();
+    }
+
     /** Loads the rows that are not in the heap. Entries and write-backs overtake the reads: see {@link FaultyRows#fetch}. */
     private void loadSlowly(PartitionId partition) {
         for (String key : keysOf(partition)) {
@@ -312,6 +402,26 @@ final class CacheWorld implements AutoCloseable {
         bounds.add(hex(end(slots)));
         int from = random.nextInt(bounds.size() - 1);
         checkVisit(partition, bounds.get(from), bounds.get(random.nextInt(from + 1, bounds.size())));
+        checkStream(partition);
+    }
+
+    /** Visits parts of the stream. Their bounds are at and just after its rows, and the rows that it has recently had. */
+    private void checkStream(PartitionId partition) {
+        String prefix = streamPrefix(partition);
+        var bounds = new TreeSet<>(Set.of(prefix, prefix + "ffff"));
+        models.get(partition).streamKeysEverUsed.subSet(prefix, true, prefix + "ffff", false).descendingSet().stream()
+                .limit(2 * STREAM_ENTRIES)
+                .forEach(key -> bounds.addAll(List.of(key, key + "00")));
+        var sorted = List.copyOf(bounds);
+        for (int i = 0; i < 3; i++) {
+            int from = random.nextInt(sorted.size() - 1);
+            checkVisit(partition, sorted.get(from), sorted.get(random.nextInt(from + 1, sorted.size())));
+        }
+    }
+
+    private String streamPrefix(PartitionId partition) {
+        var stream = Writes.utf8(streamOf(partition));
+        return hex(RowLayout.row(KeyHash.bucketOf(stream.toByteArray()), RowLayout.FIELD, FieldKey.prefixOf(stream)));
     }
 
     private void checkVisit(PartitionId partition, String from, String to) {
@@ -391,7 +501,7 @@ final class CacheWorld implements AutoCloseable {
                         case SNAPSHOT -> Bug.DIRTY_ROWS_SURVIVE_SNAPSHOT;
                         case FLUSH -> Bug.FLUSH_LEAVES_DIRTY_ROWS;
                         case VIEW -> Bug.VIEW_LACKS_DIRTY_ROWS;
-                        case WRITE, LOADED -> null;
+                        case WRITE, LOADED, RANGE_LOADED -> null;
                     };
             if (planted != skippedWith) {
                 super.writeBack();
@@ -410,7 +520,15 @@ final class CacheWorld implements AutoCloseable {
         boolean isCurrent(long generation) {
             return planted == Bug.READER_IGNORES_GENERATION
                     || planted == Bug.LOADED_ROW_IS_STALE && step == Step.LOADED
+                    || planted == Bug.LOADED_RANGE_IS_TORN && step == Step.RANGE_LOADED
                     || super.isCurrent(generation);
+        }
+
+        @Override
+        boolean isValidIn(long generation, CleanRanges ranges) {
+            return planted == Bug.RANGE_OUTLIVES_ITS_GENERATION && ranges.generation() == generation - 1
+                    || planted == Bug.SLOW_READER_USES_NEWER_RANGE && ranges.generation() > generation
+                    || super.isValidIn(generation, ranges);
         }
 
         @Override

@@ -12,31 +12,47 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.kv.RowReader;
+import io.aitta.kv.Trials;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.v1.RedisReply;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.rocksdb.PerfLevel;
 import org.rocksdb.RocksDBException;
+import org.rocksdb.TickerType;
 
 /** The row cache changes what reads and writes cost, and nothing else. */
 class RowCacheTest {
     private static final PartitionId P = new PartitionId("t", 1, 0);
     private static final int CACHE_BYTES = 256 << 10;
     private static final Executor NEVER = task -> {};
+
+    private static final RangeAdmission EVERY_RANGE = new RangeAdmission() {
+        @Override
+        boolean admitsMiss(RowCache.Key collection) {
+            return true;
+        }
+    };
 
     @TempDir
     Path directory;
@@ -46,8 +62,12 @@ class RowCacheTest {
     private boolean isDiskFull;
 
     private ReplicaStore open(Executor background) {
+        return open(background, new RangeAdmission());
+    }
+
+    private ReplicaStore open(Executor background, RangeAdmission admission) {
         engine = Engine.open(directory, 1 << 20, 4 << 20, new Corruption());
-        var cache = new RowCache(engine, CACHE_BYTES, background) {
+        var cache = new RowCache(engine, CACHE_BYTES, background, admission) {
             @Override
             CachedRows create(long id, PartitionId partition, ApplyStateRecord applyState) {
                 return new CachedRows(this, id, partition, applyState) {
@@ -124,6 +144,117 @@ class RowCacheTest {
         }
         store.flush();
         assertThat(rowsWritten() - before).as("the apply state").isOne();
+    }
+
+    /** In the commands, # stands for a growing number. Without clean ranges, each round opens one iterator or more. */
+    @ParameterizedTest(name = "{0}")
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            newest items   | rpush | #   | lpush q #; lrange q 0 9
+            leaderboard    | zadd  | # # | zadd q # #; zrevrange q 0 9
+            priority queue | zadd  | # # | zadd q # #; zpopmin q
+            """)
+    void theHotEndOfALargeCollectionNeedsFewIterators(String name, String add, String element, String round) {
+        var replica = open(Runnable::run);
+        fill(replica, add, element, 1_000);
+        long before = 0;
+        for (int i = 0; i < 300; i++) {
+            // The first reads earn the first load.
+            before = i == 100 ? iteratorsCreated() : before;
+            for (String command : round.replace("#", "" + (10_000 + i)).split("; ")) {
+                assertThat(execute(replica, command).getKind()).isNotEqualTo(RedisReply.Kind.ERROR);
+            }
+        }
+        assertThat(iteratorsCreated() - before).isLessThan(100);
+    }
+
+    @Test
+    void readsAtRandomPlacesRarelyLoadARange() {
+        var replica = open(NEVER);
+        fill(replica, "rpush", "#", 5_000);
+        long before = iteratorsCreated();
+        new Random(1)
+                .ints(500, 0, 5_000)
+                .forEach(index -> assertThat(lrange(replica, index, index)).containsExactly("" + index));
+        assertThat(iteratorsCreated() - before).isLessThan(550);
+    }
+
+    @Test
+    void aLoadDoesNotFollowTheTombstonesBeforeTheHeadOfAQueue() throws RocksDBException {
+        var replica = open(NEVER, EVERY_RANGE);
+        fill(replica, "rpush", "#", 3_000);
+        IntStream.range(0, 20).forEach(i -> execute(replica, "lpop q 100"));
+        store.flush();
+        engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
+        try {
+            engine.db().getPerfContext().reset();
+            assertThat(lrange(replica, 0, 1)).containsExactly("2000", "2001");
+            assertThat(engine.db().getPerfContext().getInternalDeleteSkippedCount())
+                    .isBetween(1L, 300L);
+        } finally {
+            engine.db().setPerfLevel(PerfLevel.DISABLE);
+        }
+    }
+
+    @Test
+    void aLoadReadsNothingAheadFromASlowDiskAndRowsOnTheDiskNeverLookAbsent() {
+        String padding = "x".repeat(1_000);
+        fill(open(NEVER), "rpush", "#" + padding, 200);
+        store.close();
+        var replica = open(NEVER, EVERY_RANGE);
+        var disk = Planted.slowDisk(store);
+        int misses = 0;
+        for (int i = 0; i < 200; i++) {
+            int index = i;
+            List<String> items;
+            try {
+                items = disk.withoutWaiting(() -> lrange(replica, index, index));
+            } catch (RowReader.NotCached expected) {
+                misses++;
+                items = lrange(replica, index, index);
+            }
+            assertThat(items).containsExactly(index + padding);
+        }
+        assertThat(misses).as("one for each block of about eight rows").isBetween(15, 40);
+
+        long before = iteratorsCreated();
+        assertThat(disk.withoutWaiting(() -> lrange(replica, 190, 199))).hasSize(10);
+        assertThat(iteratorsCreated()).isEqualTo(before);
+    }
+
+    @Test
+    void cleanRangesCountAsCleanRows() {
+        var replica = open(NEVER, EVERY_RANGE);
+        fill(replica, "rpush", "#" + "x".repeat(1_000), 500);
+        assertThat(lrange(replica, 0, -1)).hasSize(500);
+        assertThat(statistics().cleanBytes()).as("one range").isBetween(60_000L, 70_000L);
+        for (int i = 0; i < 10; i++) {
+            assertThat(lrange(replica, 0, -1)).hasSize(500);
+            assertThat(statistics().cleanBytes()).isLessThanOrEqualTo(CACHE_BYTES / 4 * 3);
+        }
+    }
+
+    /** Adds elements to the collection q, and flushes them. In an element, # stands for its number. */
+    private void fill(ReplicaStore replica, String add, String element, int count) {
+        execute(
+                replica,
+                IntStream.range(0, count)
+                        .mapToObj(i -> element.replace("#", "" + i))
+                        .collect(Collectors.joining(" ", add + " q ", "")));
+        store.flush();
+    }
+
+    private static RedisReply execute(ReplicaStore replica, String command) {
+        return apply(replica, Commands.write((Object[]) command.split(" ")))
+                .get(0)
+                .getRedis();
+    }
+
+    private static List<String> lrange(ReplicaStore replica, int first, int last) {
+        var get = Commands.read(Commands.command("lrange", "q", first, last));
+        return Commands.texts(replica.get(List.of(get), 1).get(0).getRedis());
     }
 
     @Test
@@ -222,6 +353,63 @@ class RowCacheTest {
             } while (!isDone.get());
             return null;
         };
+    }
+
+    /** Each entry adds its index to a capped stream. One of the readers has no snapshot, as an I/O thread has none. */
+    @Test
+    void concurrentRangeReadsSeeOneEntryThatIsNotOlderThanTheApplyState() throws Exception {
+        var replica = open(RowCache.ownThread(), EVERY_RANGE);
+        int length = 30;
+        var gets = List.of(
+                Commands.read(Commands.command("xrevrange", "q", "+", "-", "count", 1)),
+                Commands.read(Commands.command("xrange", "q", "-", "+")));
+        Runnable check = () -> {
+            long applied = replica.applyState().getAppliedIndex();
+            var outcomes = replica.get(gets, 1);
+            long last =
+                    idsIn(outcomes.get(0).getRedis()).stream().findFirst().orElse(0L);
+            assertThat(last).isGreaterThanOrEqualTo(applied);
+            assertThat(idsIn(outcomes.get(1).getRedis()))
+                    .isEqualTo(LongStream.rangeClosed(Math.max(1, last - length + 1), last)
+                            .boxed()
+                            .toList());
+        };
+        Runnable trial = () -> new Trials(replica.applyState(), false, 1, System::nanoTime)
+                .ofReads(gets)
+                .forEach(each -> each.run(replica.rows()));
+        var isDone = new AtomicBoolean();
+        var threads = Executors.newCachedThreadPool();
+        var readers = Stream.of(check, check, trial)
+                .map(read -> threads.submit(() -> {
+                    do {
+                        read.run();
+                    } while (!isDone.get());
+                }))
+                .toList();
+        try {
+            for (int index = 1; index <= Integer.getInteger("aitta.cache.entries", 1_000); index++) {
+                // Large enough for a write-back after about 20 entries, so that RocksDB has a part of the stream.
+                execute(replica, "xadd q maxlen " + length + " " + index + " f " + "v".repeat(1_000));
+            }
+        } finally {
+            isDone.set(true);
+            threads.shutdown();
+        }
+        for (var reader : readers) {
+            reader.get();
+        }
+    }
+
+    private static List<Long> idsIn(RedisReply entries) {
+        return entries.getElementsList().stream()
+                .map(entry -> Long.valueOf(Commands.texts(entry).get(0).replace("-0", "")))
+                .toList();
+    }
+
+    private long iteratorsCreated() {
+        try (var counters = engine.options().statistics()) {
+            return counters.getTickerCount(TickerType.NO_ITERATOR_CREATED);
+        }
     }
 
     private long rowsWritten() {

@@ -1,7 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 /**
- * Decides which range reads are worth a {@link RangeLoad}. A load costs about as much as eight short reads of RocksDB, and
+ * Decides which range reads are worth a {@link RangeLoad}. A load costs about as much as ten short reads of RocksDB, and
  * is wasted if no read returns to the same place before the next write-back. So a collection pays for its loads with
  * credit: eight reads from memory earn one load, and so do 64 reads from RocksDB. A hot end then pays for itself, and reads
  * at random places cause few loads.

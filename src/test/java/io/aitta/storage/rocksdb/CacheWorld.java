@@ -82,7 +82,10 @@ final class CacheWorld implements AutoCloseable {
         LOADED,
 
         /** A visit without a snapshot has been overtaken by a write-back, and its range is about to be cached. */
-        RANGE_LOADED
+        RANGE_LOADED,
+
+        /** A write-back during which the stream is read, just before RocksDB changes. */
+        STREAM_WRITE_BACK
     }
 
     private static final int CACHE_BYTES = 32 << 10;
@@ -353,7 +356,10 @@ final class CacheWorld implements AutoCloseable {
 
     private void changeStreamAndWriteBack(PartitionId partition) {
         IntStream.range(0, 4).forEach(i -> writeStream(partition));
+        cleanRows.invalidateAll();
+        step = Step.STREAM_WRITE_BACK;
         store.replica(partition).view().close();
+        step = Step.WRITE;
     }
 
     /** Loads the rows that are not in the heap. Entries and write-backs overtake the reads: see {@link FaultyRows#fetch}. */
@@ -501,7 +507,7 @@ final class CacheWorld implements AutoCloseable {
                         case SNAPSHOT -> Bug.DIRTY_ROWS_SURVIVE_SNAPSHOT;
                         case FLUSH -> Bug.FLUSH_LEAVES_DIRTY_ROWS;
                         case VIEW -> Bug.VIEW_LACKS_DIRTY_ROWS;
-                        case WRITE, LOADED, RANGE_LOADED -> null;
+                        case WRITE, LOADED, RANGE_LOADED, STREAM_WRITE_BACK -> null;
                     };
             if (planted != skippedWith) {
                 super.writeBack();
@@ -547,6 +553,9 @@ final class CacheWorld implements AutoCloseable {
             if (interleavesWriteBack && store.statistics().rowCache().dirtyBytes() < CACHE_BYTES / 5) {
                 CacheWorld.this.write(partition, "meanwhile");
                 checkReads(partition);
+            }
+            if (step == Step.STREAM_WRITE_BACK) {
+                checkStream(partition);
             }
             super.store(planted == Bug.APPLY_STATE_AHEAD_OF_ROWS ? rows.with(applyState()) : rows);
             if (interleavesWriteBack) {

@@ -10,9 +10,11 @@ import io.aitta.Await;
 import io.aitta.Tier;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
+import io.aitta.kv.Evaluator;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.kv.RowReader;
+import io.aitta.kv.TimeLimit;
 import io.aitta.kv.Trials;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
@@ -159,13 +161,22 @@ class RowCacheTest {
     void theHotEndOfALargeCollectionNeedsFewIterators(String name, String add, String element, String round) {
         var replica = open(Runnable::run);
         fill(replica, add, element, 1_000);
+        store.flush();
+        // One evaluator for all rounds, because a new one reads the sessions with an iterator.
+        var evaluator =
+                new Evaluator(replica.rows(), replica.applyState(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0));
         long before = 0;
         for (int i = 0; i < 300; i++) {
             // The first reads earn the first load.
             before = i == 100 ? iteratorsCreated() : before;
-            for (String command : round.replace("#", "" + (10_000 + i)).split("; ")) {
-                assertThat(execute(replica, command).getKind()).isNotEqualTo(RedisReply.Kind.ERROR);
-            }
+            var commands = Stream.of(round.replace("#", "" + (10_000 + i)).split("; "))
+                    .map(command -> Commands.write((Object[]) command.split(" ")))
+                    .toList();
+            var result = evaluator.evaluate(commands, 1, Long.MAX_VALUE);
+            replica.apply(replica.applyState().getAppliedIndex() + 1, 1, result.entry());
+            evaluator.applied();
+            assertThat(Writes.parse(result.outcomes().get(1)).getRedis().getElementsList())
+                    .isNotEmpty();
         }
         assertThat(iteratorsCreated() - before).isLessThan(100);
     }
@@ -174,6 +185,7 @@ class RowCacheTest {
     void readsAtRandomPlacesRarelyLoadARange() {
         var replica = open(NEVER);
         fill(replica, "rpush", "#", 5_000);
+        store.flush();
         long before = iteratorsCreated();
         new Random(1)
                 .ints(500, 0, 5_000)
@@ -186,7 +198,8 @@ class RowCacheTest {
         var replica = open(NEVER, EVERY_RANGE);
         fill(replica, "rpush", "#", 3_000);
         IntStream.range(0, 20).forEach(i -> execute(replica, "lpop q 100"));
-        store.flush();
+        // A write-back leaves the tombstones in the memtable, where no cache miss ends the load.
+        replica.view().close();
         engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
         try {
             engine.db().getPerfContext().reset();
@@ -220,7 +233,7 @@ class RowCacheTest {
         assertThat(misses).as("one for each block of about eight rows").isBetween(15, 40);
 
         long before = iteratorsCreated();
-        assertThat(disk.withoutWaiting(() -> lrange(replica, 190, 199))).hasSize(10);
+        assertThat(disk.withoutWaiting(() -> lrange(replica, 199, 199))).containsExactly(199 + padding);
         assertThat(iteratorsCreated()).isEqualTo(before);
     }
 
@@ -236,20 +249,18 @@ class RowCacheTest {
         }
     }
 
-    /** Adds elements to the collection q, and flushes them. In an element, # stands for its number. */
-    private void fill(ReplicaStore replica, String add, String element, int count) {
+    /** Adds elements to the collection q, in an entry that is written through. In an element, # stands for its number. */
+    private static void fill(ReplicaStore replica, String add, String element, int count) {
         execute(
                 replica,
                 IntStream.range(0, count)
                         .mapToObj(i -> element.replace("#", "" + i))
                         .collect(Collectors.joining(" ", add + " q ", "")));
-        store.flush();
     }
 
-    private static RedisReply execute(ReplicaStore replica, String command) {
-        return apply(replica, Commands.write((Object[]) command.split(" ")))
-                .get(0)
-                .getRedis();
+    private static void execute(ReplicaStore replica, String command) {
+        assertThat(apply(replica, Commands.write((Object[]) command.split(" "))).get(0))
+                .matches(outcome -> outcome.hasRedis() && outcome.getRedis().getKind() != RedisReply.Kind.ERROR);
     }
 
     private static List<String> lrange(ReplicaStore replica, int first, int last) {

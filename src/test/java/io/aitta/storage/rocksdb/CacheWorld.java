@@ -390,6 +390,12 @@ final class CacheWorld implements AutoCloseable {
         }
     }
 
+    private boolean hasLargeString(PartitionId partition) {
+        return models.get(partition).rows.entrySet().stream()
+                .anyMatch(row -> RowLayout.typeOf(HEX.parseHex(row.getKey())) == RowLayout.VALUE
+                        && row.getValue().length() / 2 > RowCache.MAX_CLEAN_ROW_BYTES);
+    }
+
     private void checkReads(PartitionId partition) {
         var model = models.get(partition);
         var replica = store.replica(partition);
@@ -549,8 +555,11 @@ final class CacheWorld implements AutoCloseable {
 
         @Override
         void store(DirtyRows rows) throws RocksDBException {
-            // An entry that found no memory would wait for this write-back, on the same thread.
-            if (interleavesWriteBack && store.statistics().rowCache().dirtyBytes() < CACHE_BYTES / 5) {
+            // An entry that found no memory would wait for this write-back, on the same thread. So would one that is
+            // written through, such as the EXPIRE of a large string, which repeats the string.
+            if (interleavesWriteBack
+                    && store.statistics().rowCache().dirtyBytes() < CACHE_BYTES / 5
+                    && !hasLargeString(partition)) {
                 CacheWorld.this.write(partition, "meanwhile");
                 checkReads(partition);
             }

@@ -13,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.apache.pekko.dispatch.DispatcherPrerequisites;
 import org.apache.pekko.dispatch.ExecutorServiceConfigurator;
 import org.apache.pekko.dispatch.ExecutorServiceFactory;
@@ -25,7 +26,10 @@ import org.apache.pekko.dispatch.ThreadPoolConfig;
  *
  * <p>Few workers make large batches, but a slow task must not hold up the others. So a monitor <em>detaches</em> a worker
  * that has been in one task for some milliseconds, as Go's scheduler does: other threads take over the queue and the
- * round's deferred actions, and the worker ends with its task. Thread-safe.
+ * round's deferred actions, and the worker ends with its task.
+ *
+ * <p>With a {@link Poller}, the executor is an event loop: its one worker polls for I/O between rounds, and the thread
+ * that replaces a detached worker takes over the polling too. Thread-safe.
  */
 public final class RoundExecutor extends ThreadPoolExecutor {
     /** A round starts no more tasks after this long, which bounds the delay of disk writes and outgoing messages. */
@@ -37,11 +41,34 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     /** Longer than the interval of the timers that an idle node has, so that those start no threads. */
     private static final long KEEP_ALIVE_SECONDS = 60;
 
+    /** A partition can hold up one thread for each worker, so this many can be slow without affecting others. */
+    private static final int DETACHED_PER_WORKER = 64;
+
+    /** The I/O of an event loop. */
+    public interface Poller {
+        /**
+         * Handles the I/O that is ready, and submits tasks for all work that may be slow. Calls never overlap, but
+         * successive calls may come from different threads.
+         *
+         * @param mayBlock whether the call may wait for I/O. A change to false is followed by {@link #wakeUp}
+         */
+        void poll(BooleanSupplier mayBlock);
+
+        /** Ends the wait of a {@link #poll} in progress. Any thread may call it. */
+        void wakeUp();
+    }
+
+    /** Null unless this executor is an event loop. */
+    private final Poller poller;
+
     private final int maxWorkers;
     private final int maxDetached;
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
 
-    /** The workers that are running and not detached. Whoever removes one gives up its place in {@link #working}. */
+    /**
+     * The workers that are running and not detached. Whoever removes one gives up its place in {@link #working}, except
+     * that a worker leaves this set while it polls, so that it cannot be detached then.
+     */
     private final Set<Worker> workers = ConcurrentHashMap.newKeySet();
 
     /** The number of {@link #workers}, including those that were asked to start. */
@@ -50,9 +77,14 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     private final AtomicInteger detached = new AtomicInteger();
     private final AtomicBoolean isMonitoring = new AtomicBoolean();
     private final Runnable wake = this::wake;
+    private final BooleanSupplier hasNoTasks = tasks::isEmpty;
 
     /** @param maxDetached beyond this many slow tasks, further ones keep their workers, and the queue waits for them */
     RoundExecutor(int maxWorkers, int maxDetached, ThreadFactory factory) {
+        this(maxWorkers, maxDetached, factory, null);
+    }
+
+    private RoundExecutor(int maxWorkers, int maxDetached, ThreadFactory factory, Poller poller) {
         // The counters bound the threads. The pool only reuses them.
         super(
                 0,
@@ -64,6 +96,12 @@ public final class RoundExecutor extends ThreadPoolExecutor {
                 new DiscardPolicy());
         this.maxWorkers = maxWorkers;
         this.maxDetached = maxDetached;
+        this.poller = poller;
+    }
+
+    /** Creates an event loop. It starts with its first task, and polls until the poller calls {@link #shutdown}. */
+    public static RoundExecutor eventLoop(Poller poller, ThreadFactory factory) {
+        return new RoundExecutor(1, DETACHED_PER_WORKER, factory, poller);
     }
 
     /** If the caller is in a round, waking a worker is deferred until the round ends. */
@@ -78,13 +116,25 @@ public final class RoundExecutor extends ThreadPoolExecutor {
 
     /** Wakes one more worker, if there is a task for it. */
     private void wake() {
-        for (int now = working.get(); now < maxWorkers && !tasks.isEmpty(); now = working.get()) {
+        for (int now = working.get(); now < maxWorkers && (!tasks.isEmpty() || needsPolling()); now = working.get()) {
             if (working.compareAndSet(now, now + 1)) {
                 super.execute(new Worker());
                 startMonitor();
                 return;
             }
         }
+        if (poller != null && !tasks.isEmpty()) {
+            poller.wakeUp();
+        }
+    }
+
+    private boolean needsPolling() {
+        return poller != null && !isShutdown();
+    }
+
+    /** Whether a worker may be in a task. */
+    private boolean isBusy() {
+        return poller == null ? working.get() > 0 : !workers.isEmpty();
     }
 
     private void startMonitor() {
@@ -93,15 +143,15 @@ public final class RoundExecutor extends ThreadPoolExecutor {
         }
     }
 
-    /** Runs only while there are workers, so that an idle node sleeps. */
+    /** Runs only while workers are busy, so that an idle node sleeps. */
     private void monitor() {
         do {
             LockSupport.parkNanos(MONITOR_INTERVAL_NANOS);
             long now = System.nanoTime();
             workers.forEach(worker -> worker.detachIfSlow(now));
-        } while (working.get() > 0 && !isShutdown());
+        } while (isBusy() && !isShutdown());
         isMonitoring.set(false);
-        if (working.get() > 0) {
+        if (isBusy()) {
             startMonitor();
         }
     }
@@ -116,7 +166,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
             nextRound();
             workers.add(this);
             try {
-                while (takesTasks() && !tasks.isEmpty()) {
+                while (takesTasks() && (needsPolling() ? pollForTasks() : !tasks.isEmpty())) {
                     round.perform(this::runTasks);
                     nextRound();
                 }
@@ -127,9 +177,26 @@ public final class RoundExecutor extends ThreadPoolExecutor {
             }
         }
 
+        /** Polls at least once, and until there is a task. Returns false if this worker was detached just before. */
+        private boolean pollForTasks() {
+            if (!workers.remove(this)) {
+                return false;
+            }
+            try {
+                do {
+                    poller.poll(hasNoTasks);
+                } while (tasks.isEmpty() && needsPolling());
+            } finally {
+                nextRound();
+                workers.add(this);
+            }
+            startMonitor();
+            return true;
+        }
+
         private void nextRound() {
             taskBeganNanos = System.nanoTime();
-            round = new Round(tasks::isEmpty);
+            round = new Round(hasNoTasks);
         }
 
         /** After the shutdown no thread starts, so those that are left run the remaining tasks. */
@@ -169,9 +236,6 @@ public final class RoundExecutor extends ThreadPoolExecutor {
      * dispatcher's setting {@code threads.factor}, rounded up, within {@code threads.min} and {@code threads.max}.
      */
     public static final class Configurator extends ExecutorServiceConfigurator {
-        /** A partition can hold up one thread for each worker, so this many can be slow without affecting others. */
-        private static final int DETACHED_PER_WORKER = 64;
-
         private final int threads;
 
         public Configurator(Config config, DispatcherPrerequisites prerequisites) {

@@ -34,7 +34,7 @@ final class Clients {
         return limit;
     }
 
-    /** Only the threads that accept connections may call this. Each further port may exceed the limit by one. */
+    /** Only the event loop that accepts connections may call this. */
     boolean hasCapacity() {
         return connected.size() < limit;
     }

@@ -75,6 +75,11 @@ final class Outbox {
         }
     }
 
+    /** Makes the connection check whether the port is shutting down. */
+    void announceShutdown() {
+        wake.run();
+    }
+
     /** Closes the connection without waiting for its replies. */
     void disconnect() {
         isDisconnected = true;

@@ -57,7 +57,7 @@ final class Pipeline {
 
     /**
      * @param memory is charged for a command before it is planned. The owner keeps it in line with {@link #heldBytes}
-     * @param later runs a task on the connection's thread
+     * @param later runs a task in a later turn of the connection
      * @param onHeldMore called when outcomes have arrived, before more steps start
      */
     Pipeline(
@@ -281,8 +281,8 @@ final class Pipeline {
         if (!running.isDone()) {
             running.thenRun(() -> later.execute(() -> take(partition, group)));
         } else if (group.get(group.size() - 1).isPending()) {
-            // Local reads have used up their turn. A callback from this thread would not release it.
-            services.steps().tasks().execute(() -> later.execute(() -> take(partition, group)));
+            // Local reads have used up their turn, so other connections run first.
+            later.execute(() -> take(partition, group));
         } else {
             take(partition, group);
         }

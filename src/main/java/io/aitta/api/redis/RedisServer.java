@@ -23,11 +23,14 @@ import io.aitta.proto.v1.Admin;
 import io.aitta.security.PortSecurity;
 import io.aitta.security.Principal;
 import io.aitta.security.Tls;
-import java.io.IOException;
+import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.socket.SocketChannel;
 import java.net.InetSocketAddress;
-import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -36,37 +39,17 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import jdk.net.ExtendedSocketOptions;
 import org.apache.pekko.Done;
-import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Adapter;
-import org.apache.pekko.io.Inet;
-import org.apache.pekko.io.Inet.SocketOption;
-import org.apache.pekko.io.TcpSO;
-import org.apache.pekko.stream.KillSwitches;
-import org.apache.pekko.stream.Materializer;
-import org.apache.pekko.stream.SharedKillSwitch;
-import org.apache.pekko.stream.SystemMaterializer;
-import org.apache.pekko.stream.javadsl.Flow;
-import org.apache.pekko.stream.javadsl.Sink;
-import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.stream.javadsl.Tcp;
-import org.apache.pekko.stream.javadsl.Tcp.IncomingConnection;
-import org.apache.pekko.stream.javadsl.Tcp.ServerBinding;
-import org.apache.pekko.util.ByteString;
 
 /** The node's ports for Redis clients and for Sentinel clients, with or without TLS. */
 public final class RedisServer {
-    private static final int BACKLOG = 512;
-    /** The idle time before the first keep-alive probe, as in Redis. After it, probes are sent every 100 s. */
-    private static final int KEEP_ALIVE_SECONDS = 300;
-
-    private static final int KEEP_ALIVE_PROBES = 3;
-    /** The heap overhead of an idle connection: actors, stream stages and initial buffers. */
+    /** The heap overhead of an idle connection: its channel, its state and its initial buffers. */
     private static final int CONNECTION_BYTES = 12 << 10;
 
-    private static final ByteString FULL = ByteString.fromString("-ERR max number of clients reached\r\n");
+    private static final String FULL = "-ERR max number of clients reached\r\n";
+    /** How long a client above the limit may take for its TLS handshake, after which it gets {@link #FULL}. */
+    private static final Duration REJECTION_TIMEOUT = Duration.ofSeconds(10);
 
     private enum Port {
         REDIS("--redis-port"),
@@ -83,14 +66,14 @@ public final class RedisServer {
     }
 
     /** The ports that are open. */
-    private final Map<Port, ServerBinding> bindings;
+    private final Map<Port, InetSocketAddress> bindings;
 
-    private final SharedKillSwitch connections;
+    private final Sockets sockets;
     private final Clients clients;
 
-    private RedisServer(Map<Port, ServerBinding> bindings, SharedKillSwitch connections, Clients clients) {
+    private RedisServer(Map<Port, InetSocketAddress> bindings, Sockets sockets, Clients clients) {
         this.bindings = bindings;
-        this.connections = connections;
+        this.sockets = sockets;
         this.clients = clients;
     }
 
@@ -178,28 +161,27 @@ public final class RedisServer {
                             system.executionContext());
         }
         var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));
-        var connections = KillSwitches.shared("redis-connections");
-        var forData = new Listener(system, host, protection, dispatch, services, connections, false);
+        var sockets = new Sockets(system);
+        var forData = new Listener(sockets, host, protection, dispatch, services, false);
         var sentinelDispatch = new CommandDispatcher(CommandTable.ofSentinel(), sentinelServices, dispatch);
-        var forSentinel = new Listener(system, host, protection, sentinelDispatch, sentinelServices, connections, true);
+        var forSentinel = new Listener(sockets, host, protection, sentinelDispatch, sentinelServices, true);
         boolean hasOneSide = settings.externalListener().isEmpty();
-        var bindings = new ConcurrentHashMap<Port, ServerBinding>();
+        var bindings = new ConcurrentHashMap<Port, InetSocketAddress>();
         return forData.bind(Port.REDIS, OptionalInt.of(settings.port()), hasOneSide, bindings)
                 .thenCompose(bound -> forData.bind(Port.EXTERNAL_REDIS, settings.externalListener(), true, bindings))
                 .thenCompose(bound -> forSentinel.bind(Port.SENTINEL, sentinel.port(), hasOneSide, bindings))
                 .thenCompose(
                         bound -> forSentinel.bind(Port.EXTERNAL_SENTINEL, sentinel.externalListener(), true, bindings))
-                .thenApply(bound -> new RedisServer(bindings, connections, clients));
+                .thenApply(bound -> new RedisServer(bindings, sockets, clients));
     }
 
     /** What the connections of the Redis ports share, or those of the Sentinel ports. */
     private record Listener(
-            ActorSystem<?> system,
+            Sockets sockets,
             String host,
             PortSecurity protection,
             CommandDispatcher dispatch,
             Services services,
-            SharedKillSwitch connections,
             boolean isSentinel) {
         /**
          * Opens a port, and adds it to {@code bindings}.
@@ -208,77 +190,61 @@ public final class RedisServer {
          * @param isExternal see {@link Client#isExternal}
          */
         CompletionStage<Void> bind(
-                Port port, OptionalInt number, boolean isExternal, Map<Port, ServerBinding> bindings) {
+                Port port, OptionalInt number, boolean isExternal, Map<Port, InetSocketAddress> bindings) {
             return number.isEmpty()
                     ? CompletableFuture.completedFuture(null)
                     : bind(number.getAsInt(), port.setting, isExternal).thenAccept(bound -> bindings.put(port, bound));
         }
 
-        private CompletionStage<ServerBinding> bind(int port, String setting, boolean isExternal) {
-            var materializer = SystemMaterializer.get(system).materializer();
-            List<SocketOption> options = List.of(TcpSO.tcpNoDelay(true), new KeepAlive());
-            return Tcp.get(Adapter.toClassic(system))
-                    .bind(host, port, BACKLOG, options, true, Optional.empty())
-                    .to(Sink.foreach(connection -> {
+        private CompletionStage<InetSocketAddress> bind(int port, String setting, boolean isExternal) {
+            return sockets.listen(host, port, (channel, loop) -> {
                         if (services.clients().hasCapacity()) {
                             services.statistics().add(Statistics.Total.TOTAL_CONNECTIONS_RECEIVED, 1);
-                            serve(connection, isExternal, materializer);
+                            serve(channel, loop, isExternal);
                         } else {
                             services.statistics().add(Statistics.Total.REJECTED_CONNECTIONS, 1);
-                            socket(connection)
-                                    .join(Flow.fromSinkAndSource(Sink.cancelled(), Source.single(FULL)))
-                                    .run(materializer);
+                            addTls(channel, REJECTION_TIMEOUT);
+                            channel.pipeline().addLast(new RejectionHandler());
+                            loop.register(channel);
                         }
-                    }))
-                    .run(materializer)
+                    })
                     .exceptionally(failure -> {
                         throw BindFailures.explained(host, port, setting, failure);
                     });
         }
 
-        private void serve(IncomingConnection connection, boolean isExternal, Materializer materializer) {
+        private void serve(SocketChannel channel, RoundEventLoop loop, boolean isExternal) {
+            addTls(channel, services.node().authenticationTimeout());
             int connectionBytes = CONNECTION_BYTES + (protection.tls().isPresent() ? Tls.CONNECTION_BYTES : 0);
             var client = services.clients()
-                    .connect(text(connection.remoteAddress()), text(connection.localAddress()), isExternal, isSentinel);
+                    .connect(text(channel.remoteAddress()), text(channel.localAddress()), isExternal, isSentinel);
             services.permissions().greet(client);
             var account = services.node()
                     .admission()
                     .memory()
                     .open("the Redis connection from " + client.address, connectionBytes);
-            socket(connection)
-                    .join(Flow.of(ByteString.class)
-                            .via(connections.flow())
-                            .via(new ConnectionStage(dispatch, services, client, account)))
-                    .run(materializer);
+            Connection.serve(channel, loop, dispatch, services, client, account);
         }
 
-        /** The plain bytes to and from the client. */
-        private Flow<ByteString, ByteString, NotUsed> socket(IncomingConnection connection) {
-            return protection
+        private void addTls(SocketChannel channel, Duration handshakeTimeout) {
+            protection
                     .tls()
-                    .map(tls -> TlsLayer.over(connection.flow(), tls::serverEngine))
-                    .orElseGet(connection::flow);
+                    .ifPresent(tls ->
+                            TlsHandlers.addTo(channel, tls, services.steps().tasks(), handshakeTimeout));
         }
     }
 
-    /**
-     * Finds clients that vanished without closing their connection, because a machine was lost or a firewall cut them
-     * off. Otherwise they would count as connected, and eventually the node would accept no new clients. By default the
-     * OS detects them only after two hours.
-     */
-    private static final class KeepAlive extends Inet.AbstractSocketOption {
+    /** Tells a client that the node has too many, and closes its connection. */
+    private static final class RejectionHandler extends ChannelInboundHandlerAdapter {
         @Override
-        public void afterConnect(Socket socket) {
-            try {
-                socket.setKeepAlive(true);
-                if (socket.supportedOptions().contains(ExtendedSocketOptions.TCP_KEEPIDLE)) {
-                    socket.setOption(ExtendedSocketOptions.TCP_KEEPIDLE, KEEP_ALIVE_SECONDS);
-                    socket.setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, KEEP_ALIVE_SECONDS / KEEP_ALIVE_PROBES);
-                    socket.setOption(ExtendedSocketOptions.TCP_KEEPCOUNT, KEEP_ALIVE_PROBES);
-                }
-            } catch (IOException gone) {
-                // The connection is already closed.
-            }
+        public void channelActive(ChannelHandlerContext context) {
+            context.writeAndFlush(Unpooled.wrappedBuffer(FULL.getBytes(StandardCharsets.US_ASCII)))
+                    .addListener(ChannelFutureListener.CLOSE);
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable failure) {
+            context.close();
         }
     }
 
@@ -288,12 +254,12 @@ public final class RedisServer {
 
     /** The bound address, with the actual port number if port 0 was configured. */
     public InetSocketAddress address() {
-        return bindings.get(Port.REDIS).localAddress();
+        return bindings.get(Port.REDIS);
     }
 
     /** The bound address of the Sentinel port; empty if there is none. */
     public Optional<InetSocketAddress> sentinelAddress() {
-        return Optional.ofNullable(bindings.get(Port.SENTINEL)).map(ServerBinding::localAddress);
+        return Optional.ofNullable(bindings.get(Port.SENTINEL));
     }
 
     /** The number of connected clients. */
@@ -307,14 +273,13 @@ public final class RedisServer {
      * @param limit the maximum time to wait for these replies
      */
     public CompletionStage<Done> close(Duration limit) {
-        return CompletableFuture.allOf(bindings.values().stream()
-                        .map(binding -> binding.unbind().toCompletableFuture())
-                        .toArray(CompletableFuture<?>[]::new))
+        return sockets.stopListening()
                 .thenCompose(unbound -> {
                     var allGone = clients.allGone();
-                    connections.shutdown();
+                    clients.all().forEach(client -> client.outbox.announceShutdown());
                     return allGone.completeOnTimeout(null, limit.toMillis(), TimeUnit.MILLISECONDS);
                 })
-                .thenApply(gone -> Done.getInstance());
+                .thenCompose(gone -> sockets.close())
+                .thenApply(closed -> Done.getInstance());
     }
 }

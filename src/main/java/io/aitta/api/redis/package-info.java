@@ -3,6 +3,11 @@
  *
  * <p>Start reading at {@link io.aitta.api.redis.RedisServer}, then {@link io.aitta.api.redis.CommandTable}.
  *
+ * <p><b>Connections</b> use the Netty that is part of gRPC's Java client. {@code Sockets} assigns each to a
+ * {@code RoundEventLoop}, whose thread alternates between the I/O of all its sockets and a round of their commands. So
+ * a read that is in memory never changes threads. Netty's handlers only move bytes ({@code ClientSocket}); commands run
+ * outside of Netty ({@code Connection}), so that another thread can take over the loop if one of them is slow.
+ *
  * <p><b>Redis commands</b> travel as the client's arguments, and their outcome is the reply. Each command on keys is
  * one function over {@code KeySpace}, collected in {@code kv.redis.DataCommands}. A write runs on the primary; a read
  * runs on any replica that may serve it, over a read-only view ({@code Queries}). In the port, {@code CommandPlanner}

@@ -17,10 +17,16 @@ import java.util.List;
  * strings that begin with a dash.
  */
 public final class RespClient implements AutoCloseable {
-    private final Socket socket = new Socket();
+    private final Socket socket;
     private final InputStream in;
 
     public RespClient(InetSocketAddress address) {
+        this(new Socket(), address);
+    }
+
+    /** @param socket not yet connected */
+    RespClient(Socket socket, InetSocketAddress address) {
+        this.socket = socket;
         try {
             socket.connect(address);
             // Longer than the default deadline, at which a node replies with an error.

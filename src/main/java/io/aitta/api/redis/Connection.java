@@ -1,0 +1,415 @@
+package io.aitta.api.redis;
+
+import io.aitta.api.ApiException;
+import io.aitta.api.MemoryBudget.Account;
+import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.api.PipelineWindow;
+import io.aitta.api.redis.Statistics.Total;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.pekko.actor.Cancellable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Handles the input and output of one connection: reads commands, passes them to its {@link Pipeline}, and writes the
+ * replies.
+ *
+ * <p>Commands start while the {@link PipelineWindow} is open and the node has capacity for more requests. Otherwise the
+ * connection stops reading, unless the client has stopped reading too: many clients send a whole pipeline before they
+ * read a reply, and both sides would wait forever. All that the connection holds is charged to the memory budget, which
+ * may close it.
+ *
+ * <p>The connection runs in <em>turns</em>, which are tasks in the rounds of its {@link RoundEventLoop} and never
+ * overlap. "The connection's thread" is the thread of the current turn. Other threads call only {@link #wake} and
+ * {@link #later}.
+ */
+final class Connection {
+    private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
+    /** Replies are written in messages of at most this size, one message at a time. */
+    private static final int MESSAGE_BYTES = 64 << 10;
+    /** A client that reads no reply for this long is assumed to be sending the rest of its pipeline. */
+    private static final Duration READ_AHEAD_DELAY = Duration.ofMillis(100);
+
+    /** Pause before checking again whether the node has capacity for another request. */
+    private static final Duration PAUSE = Duration.ofMillis(2);
+
+    /**
+     * The maximum number of commands started in one pass, so that large replies are noticed before more commands start.
+     */
+    private static final int COMMANDS_AT_ONCE = 128;
+
+    private static final int LARGE_REPLY_BYTES = 1 << 20;
+
+    private static final int MAX_ARGUMENTS = 1 << 20;
+
+    /** Why no more commands begin for now. */
+    private enum Intake {
+        /** All that have arrived have begun, or the connection is closing. */
+        NEEDS_INPUT,
+        /** The window is full, a command runs alone, or this pass has begun its share. */
+        THROTTLED,
+        /** The next command waits until all earlier replies are written. */
+        DRAINING,
+        /** The next command waits for its script or for the node's capacity. A callback or timer resumes it. */
+        SUSPENDED
+    }
+
+    private final CommandDispatcher dispatch;
+    private final Services services;
+    private final Client client;
+    private final Account account;
+    private final Reservation memory;
+    private final Pipeline pipeline;
+    private final RoundEventLoop loop;
+    private final ClientSocket socket;
+
+    /** What other threads have left for the next turn. */
+    private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
+    /** The calls of {@link #wake} that no turn has handled. The call that raises it from 0 schedules a turn. */
+    private final AtomicInteger wakeUps = new AtomicInteger();
+
+    private final Runnable turn = this::takeTurn;
+    private volatile boolean isStopped;
+
+    private final Timer capacityTimer = new Timer(PAUSE);
+    private final Timer readAheadTimer = new Timer(READ_AHEAD_DELAY);
+    private Cancellable authenticationTimer;
+
+    private RequestReader reader;
+    private ReplyWriter writer;
+    private long lastWriteNanos;
+
+    /** A command that was read but must wait; null if there is none. */
+    private Request next;
+
+    private Connection(
+            Channel channel,
+            RoundEventLoop loop,
+            CommandDispatcher dispatch,
+            Services services,
+            Client client,
+            Account account) {
+        this.loop = loop;
+        this.dispatch = dispatch;
+        this.services = services;
+        this.client = client;
+        this.account = account;
+        memory = account.reserve();
+        reader = new RequestReader(MAX_ARGUMENTS, services.limits().requestBytes());
+        writer = new ReplyWriter(account.reserve(), services.statistics()::error);
+        pipeline = new Pipeline(dispatch, services, client, account, memory, this::later, this::charge);
+        socket = new ClientSocket(channel, loop, account.reserve(), this::wake);
+        tasks.add(this::start);
+    }
+
+    /**
+     * Serves a client until its connection is closed.
+     *
+     * @param channel is not yet registered with a loop
+     * @param account the connection closes it
+     */
+    static void serve(
+            Channel channel,
+            RoundEventLoop loop,
+            CommandDispatcher dispatch,
+            Services services,
+            Client client,
+            Account account) {
+        var connection = new Connection(channel, loop, dispatch, services, client, account);
+        loop.register(channel);
+        connection.wake();
+    }
+
+    /** Runs a task in a later turn, which then resumes the commands that the task has unblocked. */
+    private void later(Runnable task) {
+        if (!isStopped) {
+            tasks.add(task);
+            wake();
+        }
+    }
+
+    private void wake() {
+        if (wakeUps.getAndIncrement() == 0) {
+            loop.executeInRound(turn);
+        }
+    }
+
+    private void takeTurn() {
+        int handled = wakeUps.get();
+        try {
+            Runnable task;
+            for (int i = 0; i < handled && !isStopped && (task = tasks.poll()) != null; i++) {
+                task.run();
+            }
+            if (!isStopped) {
+                proceed();
+            }
+        } catch (RuntimeException failure) {
+            LOG.error("Closing the Redis connection from {} after an unexpected error", client.address, failure);
+            reset();
+        }
+        if (!isStopped && wakeUps.addAndGet(-handled) > 0) {
+            // The next turn follows a poll, so that a busy connection does not delay the I/O of the others.
+            loop.execute(() -> loop.executeInRound(turn));
+        }
+    }
+
+    /** Causes a turn after a delay. */
+    private final class Timer {
+        private final Duration delay;
+        private boolean isRunning;
+
+        Timer(Duration delay) {
+            this.delay = delay;
+        }
+
+        void startUnlessRunning() {
+            if (!isRunning) {
+                isRunning = true;
+                services.steps().tasks().after(delay, () -> later(() -> isRunning = false));
+            }
+        }
+    }
+
+    private void start() {
+        client.collected = account.reserve();
+        client.subscriptionMemory = account.reserve();
+        client.trackingMemory = account.reserve();
+        client.outbox.open(account, this::wake);
+        account.evicted().thenAccept(error -> later(() -> evicted(error)));
+        authenticationTimer = services.steps()
+                .tasks()
+                .after(services.node().authenticationTimeout(), () -> later(this::closeUnlessAuthenticated));
+    }
+
+    private void closeUnlessAuthenticated() {
+        if (client.caller == null) {
+            close();
+        }
+    }
+
+    private void evicted(ApiException error) {
+        // Send the error only if no reply is pending, or the client would mistake it for the reply to a command that
+        // may have run.
+        if (pipeline.isEmpty() && writer.size() == 0) {
+            socket.write(("-OOM " + error.message() + "\r\n").getBytes(StandardCharsets.UTF_8));
+            close();
+        } else {
+            reset();
+        }
+    }
+
+    private void close() {
+        stop(socket::close);
+    }
+
+    private void reset() {
+        stop(socket::reset);
+    }
+
+    private void stop(Runnable closeSocket) {
+        if (isStopped) {
+            return;
+        }
+        isStopped = true;
+        try {
+            // In-flight commands keep this object reachable, so release everything that is no longer charged.
+            tasks.clear();
+            next = null;
+            reader = null;
+            writer = null;
+            if (authenticationTimer != null) {
+                authenticationTimer.cancel();
+            }
+            pipeline.close();
+            client.endTransaction();
+            services.release(client);
+        } finally {
+            account.close();
+            closeSocket.run();
+            services.clients().gone(client);
+        }
+    }
+
+    /** Reads commands, starts their steps and writes replies until no more progress is possible. */
+    private void proceed() {
+        if (socket.isClosed() || client.outbox.isDisconnected()) {
+            close();
+            return;
+        }
+        if (services.clients().isShuttingDown()) {
+            socket.endInput();
+        }
+        // This is read before the chunks, so that none of them is missed if the input ends during this turn.
+        boolean hasInputEnded = socket.hasInputEnded();
+        Intake intake;
+        boolean mayResumeSteps;
+        do {
+            intake = readCommands();
+            pipeline.beginSteps();
+            int unwritten = pipeline.size();
+            if (!writeReplies()) {
+                reset();
+                return;
+            }
+            mayResumeSteps = pipeline.hasPausedSteps() && pipeline.size() < unwritten;
+            if (!charge()) {
+                // Reset now to free the pending replies. If there are none, evicted() sends an error instead.
+                if (!pipeline.isEmpty()) {
+                    reset();
+                }
+                return;
+            }
+        } while (mayResumeSteps || mayResume(intake));
+        if (hasInputEnded && endBlockingCommand()) {
+            client.isClosing = true;
+        }
+        boolean needsInput = intake == Intake.NEEDS_INPUT;
+        // Only reading reveals that a blocked client has disconnected.
+        socket.setWantsInput(!client.isClosing && (needsInput || client.waiter != null || mustReadAhead()));
+        boolean isOver = client.isClosing || hasInputEnded && needsInput;
+        if (isOver && pipeline.isEmpty() && writer.size() == 0) {
+            if (socket.hasSentAll()) {
+                close();
+            } else {
+                socket.wakeWhenSent();
+            }
+        }
+    }
+
+    /** Whether the client has not read for {@link #READ_AHEAD_DELAY}. If that may soon be so, a timer checks again. */
+    private boolean mustReadAhead() {
+        if (!socket.isStalled()) {
+            return false;
+        }
+        if (System.nanoTime() - lastWriteNanos >= READ_AHEAD_DELAY.toNanos()) {
+            return true;
+        }
+        readAheadTimer.startUnlessRunning();
+        return false;
+    }
+
+    /**
+     * Ends the blocking command of a connection whose input has ended, and returns whether there was one. A client that
+     * has closed its connection would never read the element of a pop, so the element goes back. If it is this node
+     * that stops reading because it shuts down, the client still gets the element.
+     */
+    private boolean endBlockingCommand() {
+        return !services.clients().isShuttingDown() && pipeline.abandonLastPop()
+                || Waiter.unblock(client, Reply.NONE);
+    }
+
+    private boolean mayResume(Intake intake) {
+        return switch (intake) {
+            case THROTTLED -> pipeline.takesCommands(writer.size());
+            case DRAINING -> pipeline.isEmpty();
+            case NEEDS_INPUT, SUSPENDED -> false;
+        };
+    }
+
+    /** Updates the memory reservation. Returns false if the connection was evicted. */
+    private boolean charge() {
+        long input = reader.heldBytes() + (next == null ? 0 : next.byteCount);
+        memory.resize(input + pipeline.heldBytes() + client.heldBytes());
+        return !account.isClosed();
+    }
+
+    private Optional<List<byte[]>> nextArguments() throws ProtocolException {
+        reader.setAuthenticated(client.caller != null);
+        var arguments = reader.next();
+        // An eviction drops the unread chunks, and no later chunk may be taken for their continuation.
+        for (byte[] chunk; arguments.isEmpty() && (chunk = socket.read()) != null && !account.isClosed(); ) {
+            services.statistics().add(Total.TOTAL_NET_INPUT_BYTES, chunk.length);
+            reader.add(chunk);
+            arguments = reader.next();
+        }
+        return arguments;
+    }
+
+    /** Begins the commands that have arrived, and returns why it has stopped. */
+    private Intake readCommands() {
+        try {
+            for (int begun = 0; !client.isClosing && !account.isClosed(); begun++) {
+                if (!pipeline.takesCommands(writer.size()) || begun == COMMANDS_AT_ONCE) {
+                    return Intake.THROTTLED;
+                }
+                if (next == null && !readNext()) {
+                    return Intake.NEEDS_INPUT;
+                }
+                if (next.isPreparing()) {
+                    return Intake.SUSPENDED;
+                }
+                if (pipeline.mustDrainBefore(next)) {
+                    return Intake.DRAINING;
+                }
+                if (!pipeline.tryAdmit(next)) {
+                    capacityTimer.startUnlessRunning();
+                    return Intake.SUSPENDED;
+                }
+                var request = next;
+                next = null;
+                pipeline.begin(request);
+            }
+        } catch (ProtocolException garbage) {
+            pipeline.addReply(Reply.error("ERR " + garbage.getMessage()));
+            client.isClosing = true;
+        }
+        return Intake.NEEDS_INPUT;
+    }
+
+    /** Sets {@link #next}, or returns false if there is no complete command. */
+    private boolean readNext() throws ProtocolException {
+        var arguments = nextArguments();
+        if (arguments.isEmpty()) {
+            return false;
+        }
+        var request = dispatch.request(client, arguments.get());
+        if (dispatch.isHttp(request)) {
+            client.isClosing = true;
+            return false;
+        }
+        next = request;
+        prepare(request);
+        return true;
+    }
+
+    private void prepare(Request request) {
+        request.prepared = ScriptCommands.prepare(request);
+        if (request.isPreparing()) {
+            request.prepared.whenComplete((handler, failure) -> wake());
+        }
+    }
+
+    /** Returns false if the connection was evicted in the middle of a reply, so that nothing more may be sent. */
+    private boolean writeReplies() {
+        for (Reply output; writer.size() < MESSAGE_BYTES && (output = pipeline.nextOutput(writer)) != null; ) {
+            try {
+                if (memory.bytes() > pipeline.heldBytes() + LARGE_REPLY_BYTES) {
+                    // The writer charges the reply from now on, and it must not count twice.
+                    charge();
+                }
+                output.write(writer);
+            } catch (ApiException evicted) {
+                return false;
+            }
+        }
+        boolean mayHaveMoreReplies = writer.size() >= MESSAGE_BYTES;
+        if (writer.size() > 0 && socket.hasSentAll()) {
+            byte[] message = writer.take(MESSAGE_BYTES);
+            services.statistics().add(Total.TOTAL_NET_OUTPUT_BYTES, message.length);
+            lastWriteNanos = System.nanoTime();
+            socket.write(message);
+        }
+        if (mayHaveMoreReplies || writer.size() > 0) {
+            socket.wakeWhenSent();
+        }
+        return true;
+    }
+}

@@ -26,6 +26,9 @@ public enum Feature {
     /** The commands, options and types that Redis 8.8 and Valkey 9.1 have beyond those of Redis 7.4. */
     REDIS_8(2),
 
+    /** A small hash, set, sorted set or list is stored as one row. */
+    PACKED_COLLECTIONS(2),
+
     /** A table that follows a Redis server has its position in the apply state, and no longer in a key. */
     FOLLOWING_STATE(2),
     /** Backup format 5: a partition is read and stored in segments, which are compressed with LZ4. */

@@ -18,10 +18,19 @@ public final class EffectsCodec {
 
     static final int RECORD_VERSION = 7;
 
+    /** The version of an entry that writes or unpacks {@link PackedRows}. Release 0.1.0 rejects it. */
+    static final int PACKED_RECORD_VERSION = 8;
+
     private EffectsCodec() {}
 
     public static byte[] encode(Effects.Builder effects) {
-        return effects.setRecordVersion(RECORD_VERSION).build().toByteArray();
+        int version = RECORD_VERSION;
+        for (var change : effects.getChangesList()) {
+            if (!change.getPackedRows().isEmpty() || change.getUnpackedFieldsCount() > 0) {
+                version = PACKED_RECORD_VERSION;
+            }
+        }
+        return effects.setRecordVersion(version).build().toByteArray();
     }
 
     /**
@@ -36,10 +45,10 @@ public final class EffectsCodec {
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalArgumentException("a log entry does not decode: " + e.getMessage(), e);
         }
-        if (effects.getRecordVersion() != RECORD_VERSION) {
+        if (effects.getRecordVersion() != RECORD_VERSION && effects.getRecordVersion() != PACKED_RECORD_VERSION) {
             throw new IllegalArgumentException("a log entry has record version "
-                    + Integer.toUnsignedString(effects.getRecordVersion()) + "; this release reads version "
-                    + RECORD_VERSION);
+                    + Integer.toUnsignedString(effects.getRecordVersion()) + "; this release reads versions "
+                    + RECORD_VERSION + " and " + PACKED_RECORD_VERSION);
         }
         return effects;
     }
@@ -79,6 +88,7 @@ public final class EffectsCodec {
     private static Change forWatchers(Change change) {
         var visible = change.toBuilder()
                 .clearFieldCount()
+                .clearPackedRows()
                 .clearStaleExpiryMillis()
                 .clearDroppedFields()
                 .clearDroppedBuckets()

@@ -24,6 +24,11 @@ import java.util.function.BiPredicate;
  * from callers. A queue that is emptied and created again therefore does not iterate over the tombstones of its
  * predecessors. Correctness does not depend on it, so generations may repeat. Hashes have none, because their names are
  * part of the gRPC API, and neither have strings, whose successors overwrite the same names.
+ *
+ * <p>A new hash, set, sorted set or list is <em>packed</em>: its rows are stored in its header, as {@link PackedRows}. Reading
+ * it takes one lookup, and deleting it leaves one tombstone. The write that makes it too large <em>unpacks</em> it into
+ * separate rows, and it stays so until it is emptied or replaced. In both encodings a change lists the rows that the command
+ * has written, for watchers and backups.
  */
 public final class Elements {
     /** By unsigned bytes. Protobuf's comparator does the same with iterators, which took a fifth of SMEMBERS. */
@@ -48,7 +53,18 @@ public final class Elements {
     private final byte[] prefix;
 
     private final RowBatch writes = new RowBatch();
-    private final RowReader rows;
+
+    /** Reads the rows while the collection is not packed. */
+    private RowReader rows;
+
+    /** All rows, including the {@link #writes}; null if the collection is not packed. */
+    private PackedRows packed;
+
+    /** The rows that were packed when this handle unpacked them, and that the store does not have yet; usually null. */
+    private RowBatch unpacked;
+
+    /** Whether the current operation had already written the collection when this handle was opened. */
+    private boolean isRewritten;
 
     private long size;
     private ByteString metadata = ByteString.EMPTY;
@@ -80,6 +96,16 @@ public final class Elements {
             expiresAtMillis = header.getExpiresAtMillis();
             size = header.getFields();
             metadata = stored.substring(generation.size());
+            packed = PackedRows.isPacked(header) ? packedRowsOf(header) : null;
+            isRewritten = header.getVersion() == keys.version();
+        }
+    }
+
+    private PackedRows packedRowsOf(StoredValue header) {
+        try {
+            return PackedRows.of(header);
+        } catch (IllegalArgumentException malformed) {
+            throw rows.corrupt(malformed.getMessage());
         }
     }
 
@@ -183,6 +209,9 @@ public final class Elements {
 
     public Optional<ByteString> get(ByteString name) {
         keys.checkTime();
+        if (packed != null) {
+            return Optional.ofNullable(packed.get(packedName(name)));
+        }
         return Optional.ofNullable(rows.get(rowKey(name))).map(this::valueIn);
     }
 
@@ -199,6 +228,11 @@ public final class Elements {
      * @return whether the visitor stopped the iteration
      */
     public boolean visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
+        if (packed != null) {
+            keys.checkTime();
+            byte[] end = to == null ? null : packedName(to);
+            return packed.visit(packedName(from), end, reverse, generation.size(), visitor);
+        }
         return (to == null || ORDER.compare(from, to) < 0)
                 && rows.visit(
                         rowKey(from),
@@ -249,7 +283,15 @@ public final class Elements {
 
     /** Overwrites a row that is known to exist. */
     public void update(ByteString name, ByteString value) {
-        write(name, StoredField.newBuilder().setValue(value).build().toByteArray());
+        write(name, rowWith(value));
+        if (packed != null) {
+            var next = packed.with(packedName(name), value);
+            if (next == null) {
+                unpack();
+            } else {
+                packed = next;
+            }
+        }
     }
 
     /** Deletes a row, and returns whether it existed. */
@@ -265,6 +307,9 @@ public final class Elements {
     public void remove(ByteString name) {
         size--;
         write(name, RowBatch.TOMBSTONE);
+        if (packed != null) {
+            packed = packed.without(packedName(name));
+        }
     }
 
     private void write(ByteString name, byte[] row) {
@@ -302,6 +347,9 @@ public final class Elements {
             names.forEach(this::remove);
         } else {
             writes.deleteRange(rowKey(from), rowKey(to));
+            if (packed != null) {
+                packed = packed.without(packedName(from), packedName(to));
+            }
             size -= count;
             isChanged = true;
         }
@@ -310,6 +358,7 @@ public final class Elements {
     /** Deletes all rows, at a cost that is bounded. */
     public void clear() {
         writes.deleteRange(prefix, afterPrefix(prefix));
+        packed = keys.mayPack() && PackedRows.supports(type) ? PackedRows.EMPTY : null;
         size = 0;
         isCleared = true;
         isChanged = true;
@@ -350,8 +399,50 @@ public final class Elements {
             var field = HashField.newBuilder().setName(storedName(rowKey));
             change.addFields(row == RowBatch.TOMBSTONE ? field : field.setValue(valueIn(row)));
         });
+        if (packed != null && !mayStayPacked()) {
+            unpack();
+        }
+        if (packed != null) {
+            change.setPackedRows(packed.encode());
+        } else if (unpacked != null) {
+            addUnpackedFields(change);
+        }
         keys.putCollection(
                 change.setFieldCount(size).setValue(generation.concat(metadata)).setExpiresAtMillis(expiresAtMillis));
+    }
+
+    // ---- unpacking ----------------------------------------------------------------------------------------------
+
+    /**
+     * Keeps packing from running requests into their size limit. A collection is unpacked while that is still cheap,
+     * although each separate row repeats the key. And a transaction or script that writes one collection thousands of times
+     * does not log all of the collection each time.
+     */
+    private boolean mayStayPacked() {
+        int maxBytes = keys.rows().maxBytes();
+        return size * (prefix.length + MeteredRows.ROW_OVERHEAD) <= maxBytes / 4
+                && !(isRewritten && keys.rows().operationLogBytes() > maxBytes / 8);
+    }
+
+    private void unpack() {
+        // After a clear, all rows are among the buffered writes.
+        if (!isCleared) {
+            unpacked = new RowBatch();
+            unpacked.deleteRange(prefix, afterPrefix(prefix));
+            packed.forEach((name, value) -> unpacked.put(RowLayout.field(key, name), rowWith(value)));
+            rows = writes.over(unpacked.over(keys.rows()));
+        }
+        packed = null;
+    }
+
+    /** Adds the unpacked rows that the command has neither overwritten nor deleted. */
+    private void addUnpackedFields(Change.Builder change) {
+        unpacked.rows().forEach((rowKey, row) -> {
+            if (!writes.rows().containsKey(rowKey) && rows.get(rowKey) != null) {
+                change.addUnpackedFields(
+                        HashField.newBuilder().setName(storedName(rowKey)).setValue(valueIn(row)));
+            }
+        });
     }
 
     // ---- row keys -----------------------------------------------------------------------------------------------
@@ -360,6 +451,13 @@ public final class Elements {
         byte[] rowKey = Arrays.copyOf(prefix, prefix.length + name.size());
         name.copyTo(rowKey, prefix.length);
         return rowKey;
+    }
+
+    /** The stored name of a row, as {@link PackedRows} takes it. */
+    private byte[] packedName(ByteString name) {
+        byte[] stored = Arrays.copyOfRange(prefix, prefix.length - generation.size(), prefix.length + name.size());
+        name.copyTo(stored, generation.size());
+        return stored;
     }
 
     /** The first key that is after all those with a prefix. */
@@ -380,6 +478,10 @@ public final class Elements {
     /** A copy, because a view would keep the collection's key in memory once for each name. */
     private static ByteString suffix(byte[] rowKey, int from) {
         return ByteString.copyFrom(rowKey, from, rowKey.length - from);
+    }
+
+    private static byte[] rowWith(ByteString value) {
+        return StoredField.newBuilder().setValue(value).build().toByteArray();
     }
 
     private ByteString valueIn(byte[] row) {

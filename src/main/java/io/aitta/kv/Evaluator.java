@@ -815,6 +815,7 @@ public final class Evaluator {
          * @return null if the node has no memory for it now
          */
         private Outcome execute(Operation operation, boolean mayDefer) {
+            keys.packAt(Operations.table(operation).getClusterVersion());
             keys.begin(Operations.maxBytes(operation));
             var outcome = mayDefer ? attemptWithoutWaiting(operation) : attempt(operation);
             if (outcome == null || outcome.hasRejected() || outcome.hasDeferred()) {

@@ -66,6 +66,7 @@ public final class KeySpace {
     private boolean ignoresExpiry;
     private boolean isTrial;
     private boolean announcesExpired;
+    private boolean mayPack;
 
     /** Whether the current operation has left out optional work, because its rows are not in memory. */
     private boolean hasYielded;
@@ -336,11 +337,16 @@ public final class KeySpace {
         }
     }
 
+    /** Whether the current operation may create packed collections. Those that exist are read and written in any case. */
+    boolean mayPack() {
+        return mayPack;
+    }
+
     /** @param names those of all stored rows; null if they are not known */
     void deleteCollection(Change.Builder change, List<ByteString> names) {
         get(change.getKey()).ifPresent(old -> {
             change.setKind(Change.Kind.DELETE).setVersion(version()).setStaleExpiryMillis(Expiry.dueMillis(old));
-            add(names == null ? dropFields(old, change) : dropFields(names, change));
+            add(names == null || PackedRows.isPacked(old) ? dropFields(old, change) : dropFields(names, change));
             removals.add(Removal.ofKey(change.getKey(), old.getVersion()));
         });
     }
@@ -364,6 +370,7 @@ public final class KeySpace {
                 .setValue(old.getValue())
                 .setType(old.getType())
                 .setFieldCount(old.getFields())
+                .setPackedRows(old.getPackedRows())
                 .setExpiresAtMillis(expiresAtMillis);
         add(replaceExpiry(old, change));
         return true;
@@ -523,7 +530,9 @@ public final class KeySpace {
     }
 
     private Change.Builder dropFields(StoredValue old, Change.Builder change) {
-        return old.getFields() == 0 ? change : dropFields(Elements.fewNames(this, change.getKey(), old), change);
+        return PackedRows.separateRows(old) == 0
+                ? change
+                : dropFields(Elements.fewNames(this, change.getKey(), old), change);
     }
 
     private static Change.Builder dropFields(List<ByteString> names, Change.Builder change) {
@@ -611,6 +620,11 @@ public final class KeySpace {
     /** @param announces whether the table publishes the keyspace event {@code expired}. Every set then reads the old row */
     void announceExpired(boolean announces) {
         announcesExpired = announces;
+    }
+
+    /** @param clusterVersion that of the next operation, which decides how the collections that it creates are stored */
+    void packAt(int clusterVersion) {
+        mayPack = Feature.PACKED_COLLECTIONS.isEnabledAt(clusterVersion);
     }
 
     void countSubscribersWith(ToIntFunction<Publication> counter) {

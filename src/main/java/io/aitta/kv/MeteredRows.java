@@ -152,6 +152,11 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         return logBytes;
     }
 
+    /** The size of the changes of the current operation. */
+    long operationLogBytes() {
+        return logBytes - logBytesAtSavepoint;
+    }
+
     /** Whether the entry has used so much time or memory that further operations should wait for the next one. */
     boolean isExhausted() {
         return readBytes + rowBytes >= SizeLimits.ENTRY_WORK

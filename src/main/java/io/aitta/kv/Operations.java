@@ -10,6 +10,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PutBack;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.DeleteRequest;
@@ -183,7 +184,12 @@ public final class Operations {
 
     /** See {@link KeySpace#maxBytes}. */
     static int maxBytes(Operation operation) {
-        return KeySpace.maxBytes(operation.hasRedis() ? operation.getRedis().getTable() : operation.getTable());
+        return KeySpace.maxBytes(table(operation));
+    }
+
+    /** The settings that apply to an operation; the defaults for one that a node sends itself. */
+    static TableSettings table(Operation operation) {
+        return operation.hasRedis() ? operation.getRedis().getTable() : operation.getTable();
     }
 
     /**

@@ -8,7 +8,8 @@ import java.util.ArrayList;
 
 /**
  * Decides how the keys of a span are deleted. They are spread over up to 256 buckets, and each range tombstone slows
- * down reads until it is compacted. So a bucket gets one only if the span has many keys there, or a collection.
+ * down reads until it is compacted. So a bucket gets one only if the span has many keys there, or a collection that
+ * is not packed.
  */
 final class RangeDeletion {
     /** The keys of a bucket are deleted one by one if they are at most this large together. */
@@ -38,7 +39,7 @@ final class RangeDeletion {
                     bytes[0] += key.length;
                     return bytes[0] <= LISTED_BYTES_PER_BUCKET
                             && rows.hasHeadroom()
-                            && rows.parse(StoredValue.parser(), row).getFields() == 0;
+                            && PackedRows.separateRows(rows.parse(StoredValue.parser(), row)) == 0;
                 });
         if (needsRange) {
             change.addDroppedBuckets(bucket);

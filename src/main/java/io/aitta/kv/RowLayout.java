@@ -29,7 +29,9 @@ import java.util.function.BiConsumer;
  *   0      5 key                 StoredValue: a copy of the key's row of type 3, if there is an OrderedIndex
  * </pre>
  *
- * A session's slot has four bytes and a time, in milliseconds, has eight; both are big-endian.
+ * A small collection has no rows of type 2, because its header holds them: see {@link PackedRows}.
+ *
+ * <p>A session's slot has four bytes and a time, in milliseconds, has eight; both are big-endian.
  *
  * <p>{@link #rowsOf} is all that a replica does to apply a log entry. It reads nothing and cannot fail.
  */
@@ -138,15 +140,8 @@ public final class RowLayout {
 
     private static void writeValue(Change change, Writer rows) {
         var key = change.getKey();
-        for (var range : change.getDeletedRangesList()) {
-            rows.deleteRange(field(key, range.getFrom()), field(key, range.getTo()));
-        }
-        for (HashField field : change.getFieldsList()) {
-            if (field.hasValue()) {
-                writeField(key, field.getName(), field.getValue(), rows);
-            } else {
-                rows.delete(field(key, field.getName()));
-            }
+        if (change.getPackedRows().isEmpty()) {
+            writeFields(change, rows);
         }
         long dueMillis = Expiry.dueMillis(change);
         if (dueMillis != 0) {
@@ -157,7 +152,8 @@ public final class RowLayout {
                 .setVersion(change.getVersion())
                 .setExpiresAtMillis(change.getExpiresAtMillis())
                 .setType(change.getType())
-                .setFields(change.getFieldCount());
+                .setFields(change.getFieldCount())
+                .setPackedRows(change.getPackedRows());
         // The log has the whole string, because watchers get it.
         if (change.getKind() == Change.Kind.SET && change.getFieldCount() > 0) {
             Chunks.split(change.getValue(), (name, chunk) -> writeField(key, name, chunk, rows));
@@ -165,6 +161,23 @@ public final class RowLayout {
                     .setValue(Chunks.metadata(change.getValue().size()));
         }
         rows.put(value(key), stored.build().toByteArray());
+    }
+
+    private static void writeFields(Change change, Writer rows) {
+        var key = change.getKey();
+        for (var range : change.getDeletedRangesList()) {
+            rows.deleteRange(field(key, range.getFrom()), field(key, range.getTo()));
+        }
+        for (HashField field : change.getUnpackedFieldsList()) {
+            writeField(key, field.getName(), field.getValue(), rows);
+        }
+        for (HashField field : change.getFieldsList()) {
+            if (field.hasValue()) {
+                writeField(key, field.getName(), field.getValue(), rows);
+            } else {
+                rows.delete(field(key, field.getName()));
+            }
+        }
     }
 
     private static void writeField(ByteString key, ByteString name, ByteString value, Writer rows) {

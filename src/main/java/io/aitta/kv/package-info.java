@@ -15,7 +15,11 @@
  * says where the live rows are ({@code Extents}), and a key that is created again gets a new prefix for its rows.
  * A large sorted set also counts the members of its ranges, so that ranks take logarithmic time ({@code RankTree}).
  *
- * <p>A string above 16 KiB is stored the same way, as a header and {@code Chunks} of 8 KiB, so a command logs only the
+ * <p>A small hash, set, sorted set or list has its rows inside its header ({@code PackedRows}), until it outgrows 1 KiB.
+ * {@code Elements} hides that from the types. Replicas still apply without reading, so each change of such a collection has
+ * all its rows, besides the ones that have changed.
+ *
+ * <p>A string above 16 KiB is stored like a large collection, as a header and {@code Chunks} of 8 KiB, so a command logs only the
  * chunks that it touches ({@code StringValue}). Setting all of it logs the value, which watchers get and
  * {@code RowLayout} divides. Reads and scans put it together at the replica, from one snapshot. Only backups see the
  * chunks.

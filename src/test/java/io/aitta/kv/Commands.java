@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Release;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -51,6 +52,13 @@ public final class Commands {
 
     public static byte[] write(Object... arguments) {
         return write(request(command(arguments)));
+    }
+
+    /** As {@link #write(Object...)}, at the newest cluster version. So the collections that it creates are packed. */
+    public static byte[] writePacked(Object... arguments) {
+        var request = request(command(arguments)).toBuilder();
+        request.getTableBuilder().setClusterVersion(Release.CURRENT.maxVersion());
+        return write(request.build());
     }
 
     /** Gives an operation of the gRPC API the limit {@link #MAX_BYTES}. */

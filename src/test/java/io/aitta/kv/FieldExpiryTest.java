@@ -28,10 +28,12 @@ class FieldExpiryTest {
         return redis.state.changes.stream().map(Change::getEvent).toList();
     }
 
-    @Test
-    void readsAreExactWhetherOrNotExpiredFieldsWereRemoved() {
+    @ParameterizedTest(name = "cluster version {0}")
+    @ValueSource(ints = {1, 2})
+    void readsAreExactWhetherOrNotExpiredFieldsWereRemoved(int clusterVersion) {
+        redis.clusterVersion = clusterVersion;
         var random = new Random(1);
-        var names = List.of("a", "b", "c", "d", "e", "f", "long".repeat(20), "\u00ff", "\u00ff\u0001a");
+        var names = List.of("a", "b", "c", "d", "e", "f", "long".repeat(75), "\u00ff", "\u00ff\u0001a");
         var times = new TreeMap<String, Long>();
         for (int step = 0; step < 3_000; step++) {
             long now = redis.nowMillis += random.nextInt(3);

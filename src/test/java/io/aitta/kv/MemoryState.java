@@ -188,14 +188,25 @@ public final class MemoryState implements RowReader {
                 .filter(value -> !Expiry.isExpired(value, nowMillis));
     }
 
-    /** All stored values, expired ones too. */
+    /** All stored values, expired ones too. Headers lack their packed rows, so that they are the same in both encodings. */
     public Map<ByteString, StoredValue> values() {
+        var values = storedValues();
+        values.replaceAll((key, value) -> value.toBuilder().clearPackedRows().build());
+        return values;
+    }
+
+    private Map<ByteString, StoredValue> storedValues() {
         var values = new HashMap<ByteString, StoredValue>();
         forEach(RowLayout.VALUE, (key, row) -> values.put(RowLayout.keyIn(key), parse(StoredValue.parser(), row)));
         return values;
     }
 
-    /** The fields of each stored hash. Checks that every hash knows their number. */
+    boolean isPacked(String key) {
+        byte[] row = rows.get(RowLayout.value(ByteString.copyFromUtf8(key)));
+        return row != null && PackedRows.isPacked(parse(StoredValue.parser(), row));
+    }
+
+    /** The rows of each collection, packed or not. Checks that its header knows their number, and that it has one encoding. */
     Map<ByteString, TreeMap<ByteString, ByteString>> fields() {
         var fields = new HashMap<ByteString, TreeMap<ByteString, ByteString>>();
         forEach(RowLayout.FIELD, (key, row) -> {
@@ -203,8 +214,18 @@ public final class MemoryState implements RowReader {
             fields.computeIfAbsent(field.key(), hash -> new TreeMap<>(ByteString.unsignedLexicographicalComparator()))
                     .put(field.name(), parse(StoredField.parser(), row).getValue());
         });
-        var values = values();
+        var values = storedValues();
         assertThat(values.keySet()).containsAll(fields.keySet());
+        values.forEach((key, value) -> {
+            if (PackedRows.isPacked(value)) {
+                var packed = PackedRows.of(value);
+                assertThat(packed.isSorted()).isTrue();
+                assertThat(fields.put(key, new TreeMap<>(ByteString.unsignedLexicographicalComparator())))
+                        .as("separate rows of a packed collection")
+                        .isNull();
+                packed.forEach(fields.get(key)::put);
+            }
+        });
         values.forEach((key, value) ->
                 assertThat(fields.getOrDefault(key, new TreeMap<>())).hasSize((int) value.getFields()));
         return fields;

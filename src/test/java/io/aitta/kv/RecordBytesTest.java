@@ -47,6 +47,21 @@ class RecordBytesTest {
     }
 
     @Test
+    void theBytesOfAPackedCollectionNeverChange() {
+        var state = new MemoryState();
+        state.apply(1000, Commands.writePacked("hset", KEY, "b", "22", "a", "1"));
+
+        String packed = "0001" + "0001" + "61" + "31" + "0001" + "0002" + "62" + "3232";
+        assertThat(hex(state.get(RowLayout.value(KEY)))).isEqualTo("1001" + "2002" + "2802" + "320d" + packed);
+        String fields = "3a06" + "0a0161" + "120131" + "3a07" + "0a0162" + "12023232";
+        String change = "0806" + "12016b" + "2001" + fields + "4002" + "6002" + "7a0468736574" + "82020d" + packed;
+        assertThat(hex(state.entries.get(0))).isEqualTo("0808" + "10e807" + "1a32" + change + "2801");
+
+        state.apply(1000, Commands.writePacked("hset", KEY, "b", "x".repeat(PackedRows.MAX_BYTES)));
+        assertThat(hex(state.entries.get(0))).startsWith("0808").endsWith("8a0206" + "0a0161" + "120131" + "2802");
+    }
+
+    @Test
     void theBytesOfOperationsNeverChange() {
         var present = Condition.newBuilder().setExists(true).build();
         var none = Condition.newBuilder().setVersion(0).build();
@@ -128,12 +143,12 @@ class RecordBytesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {0, EffectsCodec.RECORD_VERSION - 1, EffectsCodec.RECORD_VERSION + 1})
+    @ValueSource(ints = {0, EffectsCodec.RECORD_VERSION - 1, EffectsCodec.PACKED_RECORD_VERSION + 1})
     void anEntryOfAnotherVersionIsNotApplied(int version) {
         var entry = Effects.newBuilder().setRecordVersion(version).build().toByteArray();
 
         assertThatThrownBy(() -> EffectsCodec.decode(entry))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage("a log entry has record version " + version + "; this release reads version 7");
+                .hasMessage("a log entry has record version " + version + "; this release reads versions 7 and 8");
     }
 }

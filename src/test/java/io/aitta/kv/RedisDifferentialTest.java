@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
+import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -259,6 +260,8 @@ class RedisDifferentialTest {
             var aitta = new MemoryRedis();
             aitta.maxWriteBytes = SizeLimits.DEFAULT_REQUEST;
             for (int i = 0; i < COMMANDS; i++) {
+                // Every fifth seed begins with collections that are not packed, as before an upgrade is finalized.
+                aitta.clusterVersion = seed % 5 == 1 && i < COMMANDS / 2 ? 1 : Release.CURRENT.maxVersion();
                 String line = expand(templates.get(random.nextInt(templates.size())));
                 assertThat(normalized(line, aitta.call(line)))
                         .as("seed %d, command %d: %s", seed, i, line)

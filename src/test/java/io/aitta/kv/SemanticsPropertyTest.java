@@ -58,7 +58,12 @@ class SemanticsPropertyTest {
      */
     private static final List<ByteString> KEYS = List.of(utf8("a"), utf8("ab"), utf8("b"), utf8("c"));
 
-    private static final List<ByteString> FIELDS = List.of(ByteString.EMPTY, utf8("f"), utf8("ff"), utf8("g"));
+    /** A hash with the last field and one or two others is too large to stay packed. */
+    private static final List<ByteString> FIELDS =
+            List.of(ByteString.EMPTY, utf8("f"), utf8("ff"), utf8("g"), utf8("fg".repeat(505)));
+
+    /** At cluster version 2, these count as writes even if they change nothing. The model does not know that. */
+    private static final List<ByteString> STRICTLY_WATCHED = List.of(utf8("pexpireat"), utf8("getex"));
 
     /** What any replica is asked after each batch. */
     private static final List<GetOperation> READS = Stream.of("get", "pttl", "hgetall")
@@ -299,9 +304,13 @@ class SemanticsPropertyTest {
                         commands().list().ofMaxSize(4), watched.list().ofMaxSize(1))
                 .as((commands, keys) ->
                         Commands.multi(commands).toBuilder().addAllWatched(keys).build());
-        return Combinators.combine(Arbitraries.oneOf(commands().map(Commands::request), transactions), timesToLive())
-                .as((request, timeToLive) -> {
+        var requests = Arbitraries.oneOf(commands().map(Commands::request), transactions);
+        return Combinators.combine(requests, timesToLive(), clusterVersions())
+                .as((request, timeToLive, clusterVersion) -> {
+                    boolean isModeled = request.getCommandsList().stream()
+                            .noneMatch(command -> STRICTLY_WATCHED.contains(command.getArguments(0)));
                     var table = Commands.TABLE.toBuilder()
+                            .setClusterVersion(isModeled ? clusterVersion : 1)
                             .setDefaultTimeToLiveMillis(timeToLive)
                             .setMaxValueBytes(25);
                     return operation()
@@ -401,9 +410,15 @@ class SemanticsPropertyTest {
         });
     }
 
+    /** Version 2 packs new hashes. Nodes learn of it at different times, so both versions write to one partition. */
+    private static Arbitrary<Integer> clusterVersions() {
+        return Arbitraries.of(1, 2);
+    }
+
     private static Arbitrary<TableSettings> tables() {
-        return Combinators.combine(timesToLive(), Arbitraries.of(1, 5, 1000))
-                .as((timeToLive, max) -> TableSettings.newBuilder()
+        return Combinators.combine(timesToLive(), Arbitraries.of(1, 5, 1000), clusterVersions())
+                .as((timeToLive, max, clusterVersion) -> TableSettings.newBuilder()
+                        .setClusterVersion(clusterVersion)
                         .setDefaultTimeToLiveMillis(timeToLive)
                         .setMaxValueBytes(max)
                         .build());

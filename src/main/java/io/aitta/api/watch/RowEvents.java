@@ -36,6 +36,10 @@ public final class RowEvents {
                 fields = Event.newBuilder()
                         .setKind(Event.Kind.KIND_FIELDS_CHANGED)
                         .setKey(row.key());
+                // The type tells a restore that these are all rows of a packed collection, whose key comes next.
+                if (row.value().isCollection()) {
+                    fields.setType(row.value().type());
+                }
                 bytes = 0;
             }
             fields.addFieldsBuilder()

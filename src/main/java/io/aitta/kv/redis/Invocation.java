@@ -7,6 +7,7 @@ import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;
+import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
@@ -102,9 +103,11 @@ final class Invocation extends Arguments {
         heldBytes = 0;
     }
 
-    /** Accounts for one of many collections that are open at the same time. */
-    void holdOperand() {
-        charge(OPERAND_BYTES);
+    /** Accounts for one of many collections that are open at the same time, whose key is at a position. */
+    void holdOperand(KeySpace keys, int position) {
+        // An open collection refers to its header, and has a decoded copy of the rows that are packed there.
+        var header = keys.get(bytes(position)).orElse(StoredValue.getDefaultInstance());
+        charge(OPERAND_BYTES + 2 * header.getPackedRows().size());
     }
 
     private void charge(int bytes) {

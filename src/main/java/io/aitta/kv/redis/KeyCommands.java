@@ -263,7 +263,7 @@ final class KeyCommands {
                 .orElse(Replies.NIL);
     }
 
-    /** The encoding that Redis would report. Aitta stores all values the same way. */
+    /** The encoding that Redis would report. It says nothing about how Aitta stores the value. */
     private static String encoding(StoredValue value) {
         if (value.getFields() > 0) {
             return switch (value.getType()) {

@@ -127,7 +127,7 @@ final class SetCommands {
         static Operands of(Invocation call, KeySpace keys, int from, int to, Operator operator) throws Rejected {
             var sets = new ArrayList<SetValue>();
             for (int i = from; i < to; i++) {
-                call.holdOperand();
+                call.holdOperand(keys, i);
                 sets.add(open(call, keys, i));
             }
             if (operator == Operator.INTERSECTION) {

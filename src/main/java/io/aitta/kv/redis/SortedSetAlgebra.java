@@ -147,7 +147,7 @@ final class SortedSetAlgebra implements Action {
     }
 
     private Operand open(KeySpace keys, int position, double weight) throws Rejected {
-        call.holdOperand();
+        call.holdOperand(keys, position);
         if (keys.get(call.bytes(position)).map(ValueTypes::of).orElse(null) == ValueType.VALUE_TYPE_SET) {
             var set = SetCommands.open(call, keys, position);
             return new Operand(

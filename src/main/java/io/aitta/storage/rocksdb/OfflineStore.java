@@ -6,6 +6,7 @@ import com.google.protobuf.TextFormat;
 import io.aitta.common.PartitionId;
 import io.aitta.config.RocksDbLibrary;
 import io.aitta.kv.Expiry;
+import io.aitta.kv.PackedRows;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -286,7 +287,10 @@ public final class OfflineStore {
     }
 
     private void value(Counts replica, String where, ByteString key, StoredValue value) throws RocksDBException {
-        replica.fields += value.getFields();
+        replica.fields += PackedRows.separateRows(value);
+        if (PackedRows.isPacked(value)) {
+            packedRows(replica, where, value);
+        }
         if (Long.compareUnsigned(value.getVersion(), replica.applyState.getRevision()) > 0) {
             problem(
                     replica.partition,
@@ -303,6 +307,16 @@ public final class OfflineStore {
                         where,
                         "it has an expiry time but no entry in the expiry index: it would never be removed");
             }
+        }
+    }
+
+    private void packedRows(Counts replica, String where, StoredValue header) {
+        try {
+            if (!PackedRows.of(header).isSorted()) {
+                problem(replica.partition, where, "its packed rows are not in the order of their names");
+            }
+        } catch (IllegalArgumentException malformed) {
+            problem(replica.partition, where, malformed.getMessage());
         }
     }
 

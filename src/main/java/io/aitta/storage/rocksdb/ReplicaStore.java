@@ -155,7 +155,8 @@ public interface ReplicaStore {
 
         /**
          * Reads all rows of collections and chunked strings, then all keys, each bucket by bucket. Expired ones are
-         * included.
+         * included. The rows of a packed collection come directly before its key instead, and their values have its type.
+         * They are in the same page as the key, even if that exceeds the page's limits.
          *
          * @param after the {@code next} of the previous page; null to start with the first row
          * @param maxRows at least 1

@@ -8,6 +8,7 @@ import io.aitta.kv.Expiry;
 import io.aitta.kv.FieldKey;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.OrderedIndex;
+import io.aitta.kv.PackedRows;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.Selection;
 import io.aitta.kv.SlotRanges;
@@ -18,6 +19,7 @@ import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.rocksdb.RocksDBException;
@@ -115,17 +117,33 @@ final class RocksView implements ReplicaStore.View {
                         return new ReplicaStore.Page(rows, ByteString.copyFrom(last));
                     }
                     last = snapshot.rowKey();
-                    var row = type == RowLayout.FIELD
-                            ? field()
-                            : new ReplicaStore.Row(
-                                    RowLayout.keyIn(last),
-                                    Value.of(Rows.parse(StoredValue.parser(), snapshot.value())));
-                    rows.add(row);
-                    bytes += last.length + row.value().bytes().length;
+                    for (var row : type == RowLayout.FIELD ? List.of(field()) : keyWithPackedRows()) {
+                        rows.add(row);
+                        int nameBytes = row.field() == null ? 0 : row.field().size();
+                        bytes += RowLayout.PREFIX_BYTES + nameBytes + row.bytes();
+                    }
                 }
             }
             return new ReplicaStore.Page(rows, null);
         });
+    }
+
+    /** The key at which the snapshot is, after the rows that are packed in its header. */
+    private List<ReplicaStore.Row> keyWithPackedRows() {
+        var key = RowLayout.keyIn(snapshot.rowKey());
+        var stored = Rows.parse(StoredValue.parser(), snapshot.value());
+        var rows = new ArrayList<ReplicaStore.Row>(1);
+        if (PackedRows.isPacked(stored)) {
+            try {
+                PackedRows.of(stored)
+                        .forEach((name, value) -> rows.add(new ReplicaStore.Row(
+                                key, name, new Value(value.toByteArray(), 0, 0, 0, stored.getType()))));
+            } catch (IllegalArgumentException malformed) {
+                throw StoreException.corrupt(malformed.getMessage());
+            }
+        }
+        rows.add(new ReplicaStore.Row(key, Value.of(stored)));
+        return rows;
     }
 
     private ReplicaStore.Row field() {

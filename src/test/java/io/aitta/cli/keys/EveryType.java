@@ -53,6 +53,11 @@ public record EveryType(Jedis jedis) implements AutoCloseable {
                         "SADD numbers 1 -2 70000",
                         "ZADD zset -inf a 1.5 b 3 c inf d",
                         "EXPIRE zset 7200",
+                        // The large collections are packed at first.
+                        "HSET large-hash 0 " + pad,
+                        "RPUSH large-list 0" + pad,
+                        "SADD large-set 0" + pad,
+                        "ZADD large-zset 0.25 0" + pad,
                         "HSET large-hash " + many(i -> i + " " + pad),
                         "RPUSH large-list " + many(i -> i + pad),
                         "EXPIRE large-list 3600",
@@ -73,7 +78,7 @@ public record EveryType(Jedis jedis) implements AutoCloseable {
     }
 
     private static String many(IntFunction<String> item) {
-        return IntStream.range(0, 1_700).mapToObj(item).collect(Collectors.joining(" "));
+        return IntStream.range(1, 1_700).mapToObj(item).collect(Collectors.joining(" "));
     }
 
     /** All keys with their types, hours to live and values. */

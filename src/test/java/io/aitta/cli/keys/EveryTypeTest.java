@@ -55,6 +55,8 @@ class EveryTypeTest extends SingleNodeFixture {
                         "XTRIM stream MAXLEN 20",
                         "EXPIRE stream 3600",
                         "PERSIST zset",
+                        "ZADD zset 9 " + "unpacks".repeat(200),
+                        "SREM numbers 1",
                         "DEL hash",
                         "SADD hash a",
                         "SET set b")

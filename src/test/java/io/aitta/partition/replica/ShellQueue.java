@@ -60,7 +60,7 @@ final class ShellQueue {
 
     private Write write(ShellNode node, Object... command) {
         int slot = KeyHash.slotOf(key.getBytes(StandardCharsets.UTF_8));
-        return Write.toKeys(node.placements.ownerOf(key), slot, Commands.write(command));
+        return Write.toKeys(node.placements.ownerOf(key), slot, Commands.writePacked(command));
     }
 
     private void produce() {
@@ -71,8 +71,10 @@ final class ShellQueue {
             var process = producer.process().orElseThrow();
             int number = pushers.size();
             pushers.add(process);
+            // A padded item unpacks the list, which is packed again after it has been emptied.
+            String item = number + " ".repeat(number % 8 == 7 ? 1_100 : 0);
             process.router.write(
-                    List.of(write(producer, "rpush", key, number)),
+                    List.of(write(producer, "rpush", key, item)),
                     Acknowledgement.QUORUM,
                     process.deadline(DEADLINE),
                     false,
@@ -129,7 +131,7 @@ final class ShellQueue {
             if (texts.size() != 2) {
                 throw world.failed("a wait for " + key + " ended with " + done.decode());
             }
-            popped.add(Integer.parseInt(texts.get(1)));
+            popped.add(Integer.parseInt(texts.get(1).trim()));
             poppedInQuiet += world.isQuiet() ? 1 : 0;
         }
         world.time.after(world.random.nextLong(2 * MILLI), this::consume);

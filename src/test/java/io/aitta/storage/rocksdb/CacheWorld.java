@@ -215,7 +215,8 @@ final class CacheWorld implements AutoCloseable {
                     case 0, 1 -> Commands.write("set", key, value);
                     case 2 -> Commands.write("del", key);
                     case 3 -> Commands.write("expire", key, 1 + random.nextInt(9));
-                    case 4, 5 -> Commands.write("hset", "h{" + key + "}", field, value);
+                    case 4 -> Commands.write("hset", "h{" + key + "}", field, value);
+                    case 5 -> Commands.writePacked("hset", "h{" + key + "}", field, value);
                     default -> Commands.write("hdel", "h{" + key + "}", field);
                 });
     }

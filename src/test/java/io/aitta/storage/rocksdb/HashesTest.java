@@ -171,6 +171,25 @@ class HashesTest {
         }
     }
 
+    @Test
+    void thePackedRowsOfAHashAreReadInOnePageWithItsKeyAndAreNoRowsOfTheStore() {
+        apply(replica, Commands.writePacked("hset", "{h}1", "a", 1, "b", 2, "c", 3), many("{h}2", 1));
+        try (var view = replica.view()) {
+            var separate = view.everything(null, 1, 1 << 20);
+            assertThat(separate.rows()).extracting(ReplicaStore.Row::field).containsExactly(utf8("f0"));
+            assertThat(view.everything(separate.next(), 1, 1 << 20).rows())
+                    .allMatch(row ->
+                            row.key().equals(utf8("{h}1")) && row.value().isCollection())
+                    .extracting(ReplicaStore.Row::field)
+                    .containsExactly(utf8("a"), utf8("b"), utf8("c"), null);
+        }
+        store.close();
+        var found = OfflineStore.inspect(directory.resolve("live"));
+        assertThat(found.problems()).isEmpty();
+        assertThat(found.replicas()).extracting(OfflineStore.Replica::fields).containsExactly(1L);
+        store = open(directory.resolve("live"));
+    }
+
     private RedisReply read(RedisCommand command) {
         return replica.get(List.of(Commands.read(command)), 1).get(0).getRedis();
     }

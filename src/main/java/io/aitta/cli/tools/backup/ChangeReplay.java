@@ -113,6 +113,7 @@ final class ChangeReplay {
                     rows.row(event);
                 } else if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
                     elementsLeft += event.getFieldsCount();
+                    collections.keepIfPacked(event);
                 } else {
                     elementsLeft -= collections.restore(event, rows);
                 }
@@ -187,7 +188,8 @@ final class ChangeReplay {
 
     /**
      * A full backup has the rows of all collections first, and then their keys with the types, in the same order. This
-     * is a second reader, which passes over the rows while the first one passes over the keys.
+     * is a second reader, which passes over the rows while the first one passes over the keys. Only the rows of a packed
+     * collection directly precede its key, and come from the first reader.
      */
     private final class UnchangedCollections implements AutoCloseable {
         private final Link full;
@@ -196,12 +198,23 @@ final class ChangeReplay {
         /** The event that was read last, if it belongs to a later collection. */
         private Event ahead;
 
+        /** The rows of the packed collection whose key comes next; null if there is none. */
+        private Event packed;
+
         private boolean isExhausted;
         private long elements;
 
         UnchangedCollections(Link full) {
             this.full = full;
             this.events = new SegmentEvents(storage, full, false, bytes -> progress.accept(0));
+        }
+
+        void keepIfPacked(Event rows) {
+            packed = isPacked(rows) ? rows : null;
+        }
+
+        private static boolean isPacked(Event rows) {
+            return rows.getType() != ValueType.VALUE_TYPE_UNSPECIFIED;
         }
 
         /** Restores a collection or a chunked string, and returns the number of its stored rows. */
@@ -230,9 +243,15 @@ final class ChangeReplay {
 
         /** Returns the next rows of this key; null if it has no more. */
         private Event next(ByteString key) throws IOException {
+            if (packed != null && packed.getKey().equals(key)) {
+                Event part = packed;
+                packed = null;
+                elements += part.getFieldsCount();
+                return part;
+            }
             while (ahead == null && !isExhausted) {
                 Event event = events.next();
-                isExhausted = event == null || event.getKind() != Event.Kind.KIND_FIELDS_CHANGED;
+                isExhausted = event == null || event.getKind() != Event.Kind.KIND_FIELDS_CHANGED || isPacked(event);
                 ahead = !isExhausted && isUnchanged(event) ? event : null;
             }
             if (ahead == null || !ahead.getKey().equals(key)) {

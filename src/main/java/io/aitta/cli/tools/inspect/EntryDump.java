@@ -91,7 +91,10 @@ public record EntryDump(String partition, long row, long index, long term, Strin
             case RANGE_DELETED -> "delete_range " + key + " to " + quoted(change.getTo());
             case FIELDS_CHANGED ->
                 "change " + change.getFieldsCount() + " rows of the " + ValueTypes.name(change.getType()) + " " + key
-                        + (change.getDeletedRangesCount() == 0 ? "" : ", and delete ranges of its rows");
+                        + (change.getDeletedRangesCount() == 0 ? "" : ", and delete ranges of its rows")
+                        + (change.getUnpackedFieldsCount() == 0
+                                ? ""
+                                : ", and unpack " + change.getUnpackedFieldsCount() + " other rows");
             case KIND_UNSPECIFIED, UNRECOGNIZED ->
                 change.hasFollowing()
                         ? "set the position in the import from Redis: "

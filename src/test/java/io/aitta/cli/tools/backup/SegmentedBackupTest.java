@@ -145,6 +145,25 @@ class SegmentedBackupTest extends BackupFixture {
         }
     }
 
+    /** The rows of the collection are then in neither part of the backup, but only in the change that has unpacked it. */
+    @Test
+    void aCollectionThatIsUnpackedBetweenTheSegmentsOfRowsAndOfKeysIsRestored() throws IOException {
+        var keys = IntStream.range(0, 8).mapToObj(i -> "small" + i).toList();
+        redis.run("HSET large f " + "x".repeat(2_000));
+        keys.forEach(key -> redis.run("HSET " + key + " kept 1 changed 2"));
+        var snapshots = new AtomicInteger();
+        source.beforeRead = request -> {
+            if (!request.hasAfter() && snapshots.incrementAndGet() == 3) {
+                keys.forEach(key -> redis.run("HSET " + key + " changed " + "y".repeat(2_000)));
+            }
+        };
+
+        backUp(source, 40);
+
+        assertThat(snapshots).hasValueGreaterThan(3);
+        assertThat(restored(temporary)).isEqualTo(redis.content());
+    }
+
     /** Changes streams, hashes whose fields expire, and strings that outgrow one row, and renames them. */
     private void writeMixed(Random random, int count) {
         for (int i = 0; i < count; i++) {

@@ -127,7 +127,10 @@ class CollectionsTest {
         assertThat(IntStream.of(quarters)).allMatch(count -> count > 65 && count < 135);
         // A row has three bytes, and a walk would read half of the rows on average.
         assertThat(redis.state.readBytes / 400 / 3).isLessThan(1_000);
-        assertThat(redis.list("hrandfield k 2 withvalues")).hasSize(4).filteredOn("v"::equals).hasSize(2);
+        assertThat(redis.list("hrandfield k 2 withvalues"))
+                .hasSize(4)
+                .filteredOn("v"::equals)
+                .hasSize(2);
         assertThat(redis.list("hrandfield k -2")).hasSize(2);
         assertThat(redis.list("hrandfield k 0")).isEmpty();
     }

@@ -302,8 +302,7 @@ final class Connection {
      * that stops reading because it shuts down, the client still gets the element.
      */
     private boolean endBlockingCommand() {
-        return !services.clients().isShuttingDown() && pipeline.abandonLastPop()
-                || Waiter.unblock(client, Reply.NONE);
+        return !services.clients().isShuttingDown() && pipeline.abandonLastPop() || Waiter.unblock(client, Reply.NONE);
     }
 
     private boolean mayResume(Intake intake) {

@@ -7,7 +7,6 @@ import io.aitta.api.PubSub;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
 import io.aitta.api.ScriptRegistry;
-import io.aitta.api.TlsLayer;
 import io.aitta.api.TopologySource;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;

@@ -65,7 +65,8 @@ final class WatchEvents {
         }
         event.setType(change.getType());
         if (asStored) {
-            // A backup in segments misses the rows of a collection that is unpacked between its reads of rows and of keys.
+            // A backup in segments misses the rows of a collection that is unpacked between its reads of rows and of
+            // keys.
             return event.addAllDeletedRanges(change.getDeletedRangesList())
                     .addAllFields(change.getUnpackedFieldsList())
                     .addAllFields(change.getFieldsList())

@@ -41,7 +41,8 @@ final class ApplicationCompare implements Callable<Integer> {
             names = "--only",
             paramLabel = "SYSTEM",
             split = ",",
-            description = "Measure only some of redis-1, kvrocks-1 and aitta-1, and keep the saved results of the others.")
+            description =
+                    "Measure only some of redis-1, kvrocks-1 and aitta-1, and keep the saved results of the others.")
     private Set<Contender> systems = EnumSet.copyOf(ApplicationReport.SYSTEMS);
 
     @Option(names = "--update-docs", description = "Also put the results into docs/.")
@@ -58,8 +59,9 @@ final class ApplicationCompare implements Callable<Integer> {
             names = "--warm-up",
             paramLabel = "TIME",
             defaultValue = "2m",
-            description = "The limit for each system's warm-up, which has at least one round, and ends when the rate is "
-                    + "level (default: ${DEFAULT-VALUE}).")
+            description =
+                    "The limit for each system's warm-up, which has at least one round, and ends when the rate is "
+                            + "level (default: ${DEFAULT-VALUE}).")
     private Duration maxWarmUp;
 
     @Option(

@@ -66,7 +66,8 @@ record ApplicationReport(Map<Contender, ApplicationMeasurement> measurements) {
 
     /** The results of the systems that have run an application. */
     Map<Contender, Result> results(Application application) {
-        var all = Maps.transformValues(measurements, measured -> measured.results().get(application));
+        var all = Maps.transformValues(
+                measurements, measured -> measured.results().get(application));
         return Maps.filterValues(all, Objects::nonNull);
     }
 

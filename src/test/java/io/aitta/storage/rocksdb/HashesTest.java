@@ -178,8 +178,8 @@ class HashesTest {
             var separate = view.everything(null, 1, 1 << 20);
             assertThat(separate.rows()).extracting(ReplicaStore.Row::field).containsExactly(utf8("f0"));
             assertThat(view.everything(separate.next(), 1, 1 << 20).rows())
-                    .allMatch(row ->
-                            row.key().equals(utf8("{h}1")) && row.value().isCollection())
+                    .allMatch(
+                            row -> row.key().equals(utf8("{h}1")) && row.value().isCollection())
                     .extracting(ReplicaStore.Row::field)
                     .containsExactly(utf8("a"), utf8("b"), utf8("c"), null);
         }

@@ -187,9 +187,8 @@ class RowCacheTest {
         fill(replica, "rpush", "#", 5_000);
         store.flush();
         long before = iteratorsCreated();
-        new Random(1)
-                .ints(500, 0, 5_000)
-                .forEach(index -> assertThat(lrange(replica, index, index)).containsExactly("" + index));
+        new Random(1).ints(500, 0, 5_000).forEach(index -> assertThat(lrange(replica, index, index))
+                .containsExactly("" + index));
         assertThat(iteratorsCreated() - before).isLessThan(550);
     }
 
@@ -377,8 +376,7 @@ class RowCacheTest {
         Runnable check = () -> {
             long applied = replica.applyState().getAppliedIndex();
             var outcomes = replica.get(gets, 1);
-            long last =
-                    idsIn(outcomes.get(0).getRedis()).stream().findFirst().orElse(0L);
+            long last = idsIn(outcomes.get(0).getRedis()).stream().findFirst().orElse(0L);
             assertThat(last).isGreaterThanOrEqualTo(applied);
             assertThat(idsIn(outcomes.get(1).getRedis()))
                     .isEqualTo(LongStream.rangeClosed(Math.max(1, last - length + 1), last)

@@ -181,7 +181,7 @@ public final class KeySpace {
     /** Visits the keys of a span in one bucket. The visitor must not write. */
     public void forEachKey(int bucket, KeySpan span, BiConsumer<ByteString, StoredValue> visitor) {
         rows.visit(RowLayout.valuesStart(bucket, span), RowLayout.valuesEnd(bucket, span), (rowKey, row) -> {
-            var value = rows.parse(StoredValue.parser(), row);
+            var value = parseValue(row);
             if (!isExpired(value)) {
                 visitor.accept(RowLayout.keyIn(rowKey), value);
             }
@@ -209,11 +209,20 @@ public final class KeySpace {
 
     private Optional<StoredValue> row(ByteString key) {
         if (!key.equals(cachedKey)) {
-            cachedRow = Optional.ofNullable(rows.get(RowLayout.value(key)))
-                    .map(row -> rows.parse(StoredValue.parser(), row));
+            cachedRow = Optional.ofNullable(rows.get(RowLayout.value(key))).map(this::parseValue);
             cachedKey = key;
         }
         return cachedRow;
+    }
+
+    /**
+     * Every look at a key reads its packed rows, although most commands need few of them or none. They are exempt from
+     * the read limit, which would otherwise stop a script that checks or deletes many small collections.
+     */
+    private StoredValue parseValue(byte[] row) {
+        var value = rows.parse(StoredValue.parser(), row);
+        rows.exemptFromReadLimit(value.getPackedRows().size());
+        return value;
     }
 
     private boolean isExpired(StoredValue value) {

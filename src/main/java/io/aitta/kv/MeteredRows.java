@@ -234,6 +234,11 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         }
     }
 
+    /** Lets bytes that were just read count for the entry, but not against the limits of the current operation. */
+    void exemptFromReadLimit(int bytes) {
+        readBytesAtSavepoint += bytes;
+    }
+
     private void countWritten(int bytes) {
         rowBytes += bytes + ROW_OVERHEAD;
         requireWritable(rowBytes - rowBytesAtSavepoint);

@@ -166,6 +166,20 @@ class PackedCollectionsTest {
         assertThat(state.fields().get(KEY)).hasSize(2);
     }
 
+    /** The keys alternate, so that each lookup reads a header again. */
+    @Test
+    void packedRowsDoNotCountAgainstTheReadLimit() {
+        redis.call("hset a f " + "x".repeat(1_000));
+        redis.call("hset b f " + "x".repeat(1_000));
+        Object[] exists = ("exists" + " a b".repeat(35_000)).split(" ");
+        state.readBytes = 0;
+
+        var outcome = state.apply(1, Commands.write(exists)).get(0);
+
+        assertThat(outcome.getRedis().getInteger()).isEqualTo(70_000);
+        assertThat(state.readBytes).isGreaterThan(MeteredRows.MIN_READ_BYTES);
+    }
+
     /** Unpacking a full kilobyte of such rows at once would exceed the limit, so the hash could never grow. */
     @Test
     void aHashWithALongKeyGrowsUnderALowLimit() {

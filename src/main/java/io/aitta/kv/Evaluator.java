@@ -281,6 +281,8 @@ public final class Evaluator {
         if (batch.admitsExpiryTimes || batch.hasRemoved && !isWriterWaiting) {
             for (var request : requests) {
                 if (!batch.add(request)) {
+                    // An operation that does not fit beside a removal would otherwise run again with each of them.
+                    isWriterWaiting |= !batch.admitsExpiryTimes && !batch.hasOutcomes();
                     break;
                 }
             }

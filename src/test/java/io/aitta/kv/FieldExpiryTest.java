@@ -137,6 +137,23 @@ class FieldExpiryTest {
         assertThat(events()).containsExactly("hexpired", "hexpired", "hexpired", "");
     }
 
+    /** It runs beside the first removal, beside the last of the four, and then in an entry of its own. */
+    @Test
+    void aLargeWriteDoesNotRunAgainWithEachOwedRemoval() {
+        String names = IntStream.range(0, 7_000).mapToObj(i -> " f" + i).collect(Collectors.joining());
+        redis.maxWriteBytes = 8 << 20;
+        redis.call("set large " + "x".repeat(400_000));
+        redis.call("hset h kept 1" + names.replaceAll(" \\w+", "$0 v"));
+        redis.call("hpexpireat h 10 fields 7000" + names);
+        var copies = List.of(Commands.command("copy", "large", "a"), Commands.command("copy", "large", "b"));
+        redis.state.readBytes = 0;
+
+        var outcomes = redis.state.apply(10, Commands.write(Commands.multi(copies)));
+
+        assertThat(outcomes.get(0).hasRedis()).isTrue();
+        assertThat(redis.state.readBytes / 800_000).as("runs").isEqualTo(3);
+    }
+
     @Test
     void aRandomFieldOfALargeHashIsNotAnExpiredOne() {
         String names = IntStream.range(0, 18_000).mapToObj(i -> " f" + i).collect(Collectors.joining());

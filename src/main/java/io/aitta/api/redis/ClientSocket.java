@@ -11,6 +11,7 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.grpc.netty.shaded.io.netty.handler.codec.DecoderException;
+import io.grpc.netty.shaded.io.netty.handler.ssl.NotSslRecordException;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslCloseCompletionEvent;
 import java.io.IOException;
 import java.util.Queue;
@@ -215,8 +216,11 @@ final class ClientSocket {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable failure) {
-            // Any client can cause these two, by a reset or by bytes that are not TLS.
-            if (failure instanceof IOException || failure instanceof DecoderException) {
+            if (failure.getCause() instanceof NotSslRecordException) {
+                // Netty's message has a dump of the bytes, which usually begin with the client's token.
+                LOG.debug("The Redis client at {} does not use TLS", channel.remoteAddress());
+            } else if (failure instanceof IOException || failure instanceof DecoderException) {
+                // Any client can cause these two, by a reset or by a handshake that fails.
                 LOG.debug("The Redis connection from {} has failed: {}", channel.remoteAddress(), failure.toString());
             } else {
                 LOG.error("The Redis connection from {} has failed", channel.remoteAddress(), failure);

@@ -3,6 +3,10 @@ package io.aitta.api.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import io.aitta.Await;
 import io.aitta.api.FakeTopology;
 import io.aitta.security.AuditLog;
@@ -15,13 +19,16 @@ import io.aitta.security.TlsFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -33,6 +40,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
 
 /** The Redis port's event loops and sockets, with and without TLS. */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -163,6 +171,28 @@ class SocketsTest {
                 assertThatThrownBy(() -> client.call("PING")).isInstanceOf(UncheckedIOException.class);
                 Await.until("the connection is closed", () -> open.server.connections() == 0);
             }
+        }
+    }
+
+    @Test
+    void theTokenOfAClientWithoutTlsIsNotLogged() {
+        openWithTls(10, false);
+        var logger = (Logger) LoggerFactory.getLogger(ClientSocket.class);
+        var log = new ListAppender<ILoggingEvent>();
+        log.list = new CopyOnWriteArrayList<>();
+        log.start();
+        logger.addAppender(log);
+        logger.setLevel(Level.DEBUG);
+        try (var client = open.client()) {
+            client.send("AUTH", "secret");
+            Await.until("the failure is logged", () -> !log.list.isEmpty());
+        } finally {
+            logger.setLevel(null);
+            logger.detachAppender(log);
+        }
+        String dump = HexFormat.of().formatHex("secret".getBytes(StandardCharsets.UTF_8));
+        for (var event : log.list) {
+            assertThat(event.getFormattedMessage()).doesNotContain("secret", dump);
         }
     }
 

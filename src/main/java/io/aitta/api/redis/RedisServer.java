@@ -50,6 +50,9 @@ public final class RedisServer {
     /** How long a client above the limit may take for its TLS handshake, after which it gets {@link #FULL}. */
     private static final Duration REJECTION_TIMEOUT = Duration.ofSeconds(10);
 
+    private static final String OLD_GRPC = "the Redis port needs a newer io.grpc:grpc-netty-shaded than the class path"
+            + " has; use gRPC 1.85 or later, or set aitta.redis.enabled = off";
+
     private enum Port {
         REDIS("--redis-port"),
         EXTERNAL_REDIS("aitta.redis.external-listener"),
@@ -110,6 +113,7 @@ public final class RedisServer {
      * Opens the port.
      *
      * @return the open port; fails with a {@link ConfigException} that says why the port cannot be opened
+     * @throws ConfigException if the class path has a gRPC that is too old
      */
     public static CompletionStage<RedisServer> open(
             ActorSystem<?> system,
@@ -118,6 +122,7 @@ public final class RedisServer {
             SentinelSettings sentinel,
             PortSecurity protection,
             NodeServices node) {
+        requireNetty(RedisServer.class.getClassLoader());
         var clients = new Clients(FileDescriptorLimit.forClients(settings.connections()));
         var tasks = new Tasks(system);
         var subscriptions = new Subscriptions(node.pubSub().subscribers());
@@ -172,6 +177,15 @@ public final class RedisServer {
                 .thenCompose(
                         bound -> forSentinel.bind(Port.EXTERNAL_SENTINEL, sentinel.externalListener(), true, bindings))
                 .thenApply(bound -> new RedisServer(bindings, sockets, clients));
+    }
+
+    /** The port needs Netty 4.2, but an application that embeds a node may have chosen a gRPC that contains 4.1. */
+    static void requireNetty(ClassLoader classPath) {
+        try {
+            Class.forName("io.grpc.netty.shaded.io.netty.channel.IoEventLoop", false, classPath);
+        } catch (ClassNotFoundException tooOld) {
+            throw new ConfigException(OLD_GRPC, tooOld);
+        }
     }
 
     /** What the connections of the Redis ports share, or those of the Sentinel ports. */

@@ -9,6 +9,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.aitta.Await;
 import io.aitta.api.FakeTopology;
+import io.aitta.config.ConfigException;
 import io.aitta.security.AuditLog;
 import io.aitta.security.Authorizer;
 import io.aitta.security.PortSecurity;
@@ -67,7 +68,16 @@ class SocketsTest {
 
     @AfterEach
     void close() throws Exception {
-        open.close();
+        if (open != null) {
+            open.close();
+        }
+    }
+
+    @Test
+    void aClassPathWithoutTheRightNettyIsExplained() {
+        assertThatThrownBy(() -> RedisServer.requireNetty(ClassLoader.getPlatformClassLoader()))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContaining("io.grpc:grpc-netty-shaded");
     }
 
     /** A node has at most 16 loops, so each loop gets a command that blocks its thread, and a bystander. */

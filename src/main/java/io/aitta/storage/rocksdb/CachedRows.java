@@ -257,7 +257,7 @@ class CachedRows {
     }
 
     byte[] fetch(int dataId, byte[] key) {
-        return new RocksRows(engine, engine.newest(), dataId).load(key);
+        return new RocksRows(engine, engine.newest(), dataId).get(key);
     }
 
     private RowReader reader(State at, ReadOptions options) {

@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import java.util.concurrent.atomic.LongAdder;
 import io.aitta.kv.RowReader;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -9,17 +10,17 @@ import java.util.function.Supplier;
  * Decides whether a read that misses the block cache may wait for its file. The operating system's page cache serves such
  * a read in microseconds, which costs less than handing it to another thread. A cloud volume takes a millisecond.
  *
- * <p>The store times its reads, and keeps a score. The disk counts as slow after three slow reads, unless there were
- * thousands of fast ones between them. It counts as fast again when more than 95 % of the block cache's misses are fast.
- * So a pause of the garbage collector, or a thread that loses its core during a read, has little effect. Thread-safe.
+ * <p>The store times a sample of its reads from files ({@link FileReadTimer}), and keeps a score. The disk counts as slow while more than about a
+ * fifth of them are slow. Below that share, waiting for a few costs less than setting all of them aside. So a thread that
+ * loses its core during a read has little effect. Thread-safe.
  */
 public final class DiskLatency {
-    /** A block from the page cache takes 10 to 30 microseconds, and one from a local SSD about 100. */
+    /** A block from the page cache takes 10 to 50 microseconds, and one from a local SSD more than 100. */
     private static final long SLOW_READ_NANOS = TimeUnit.MICROSECONDS.toNanos(100);
 
     private static final int SLOW_READ_POINTS = 1_000;
-    private static final int FAST_MISS_POINTS = 50;
-    private static final int SLOW_SCORE = 2_500;
+    private static final int FAST_READ_POINTS = 250;
+    private static final int SLOW_SCORE = 3_500;
     private static final int MAX_SCORE = 10_000;
 
     /** After this many lookups in RocksDB's caches have missed in a row, only one lookup in this many is made. */
@@ -32,7 +33,14 @@ public final class DiskLatency {
     /** The lookups that have missed or were skipped since the last hit. It cycles between 1 and 2 times the limit. */
     private final AtomicInteger missesInARow = new AtomicInteger();
 
+    private final LongAdder recordedNanos = new LongAdder();
+
     private volatile boolean isAlwaysSlow;
+
+    /** The sum of the recorded waits. For tests. */
+    long recordedNanos() {
+        return recordedNanos.sum();
+    }
 
     /** Whether reads that miss the block cache have lately waited for the disk. */
     public boolean isSlow() {
@@ -55,11 +63,6 @@ public final class DiskLatency {
         } finally {
             IS_IMPATIENT.set(false);
         }
-    }
-
-    /** Whether one of the last hundred reads or so was slow, and many before it. */
-    boolean isClearlySlow() {
-        return score.get() > MAX_SCORE - 2 * FAST_MISS_POINTS;
     }
 
     /** Whether this thread may read only from the caches. */
@@ -85,25 +88,25 @@ public final class DiskLatency {
     void recordLookup(boolean isHit) {
         if (isHit) {
             missesInARow.set(0);
-            recordRead(0);
         } else {
             missesInARow.updateAndGet(
                     misses -> misses + 1 == 2 * MISSES_TO_SKIP_LOOKUPS ? MISSES_TO_SKIP_LOOKUPS : misses + 1);
         }
     }
 
-    /** Records the duration of a read that the block cache may have served. */
-    void recordRead(long nanos) {
-        add(nanos > SLOW_READ_NANOS ? SLOW_READ_POINTS : -1);
-    }
-
-    /** Records the duration of a read that is known to have missed the block cache. */
-    void recordMiss(long nanos) {
-        add(nanos > SLOW_READ_NANOS ? SLOW_READ_POINTS : -FAST_MISS_POINTS);
-    }
-
-    /** Writes nothing while the score is at a bound, so that readers do not contend. A lost update does no harm. */
-    private void add(int points) {
+    /**
+     * Records an operation on RocksDB. It writes nothing while the score is at a bound, so that readers do not contend. A
+     * lost update does no harm.
+     *
+     * @param nanos how long the operation has waited for files
+     * @param blocks how many blocks it has read from them; 0 if memory has served it
+     */
+    void record(long nanos, long blocks) {
+        if (blocks == 0) {
+            return;
+        }
+        recordedNanos.add(nanos);
+        int points = nanos / blocks > SLOW_READ_NANOS ? SLOW_READ_POINTS : -FAST_READ_POINTS;
         int before = score.get();
         int after = Math.max(0, Math.min(MAX_SCORE, before + points));
         if (after != before) {

@@ -21,9 +21,6 @@ final class RocksRows implements RowReader {
     /** Small keys and rows pass through a buffer, because allocating an array in native code costs more than a copy. */
     private static final int BUFFER_BYTES = 512;
 
-    /** A seek reads a block of every level, where filters let a get read one. */
-    private static final int READS_PER_SEEK = 4;
-
     /** The most tombstones and overwritten rows that {@link #peek} steps over to reach the next row. */
     private static final int MAX_PEEK_SKIPS = 256;
 
@@ -66,14 +63,17 @@ final class RocksRows implements RowReader {
             }
             return rows;
         }
-        long begunNanos = System.nanoTime();
+        var timer = FileReadTimer.start(engine);
+        try {
         if (keys.size() == 1) {
             rows.add(engine.get(options, RowKeys.row(dataId, keys.get(0))));
         } else {
             rows.addAll(engine.get(
                     keys.stream().map(key -> RowKeys.row(dataId, key)).toList()));
         }
-        engine.latency().recordRead((System.nanoTime() - begunNanos) / keys.size());
+        } finally {
+            timer.stop();
+        }
         return rows;
     }
 
@@ -90,25 +90,6 @@ final class RocksRows implements RowReader {
         } finally {
             latency.recordLookup(isHit);
         }
-    }
-
-    /** Reads a row that is expected to be on the disk. Null if there is none. */
-    byte[] load(byte[] key) {
-        byte[] stored = RowKeys.row(dataId, key);
-        return engine.guard().inside("load a row", () -> {
-            if (engine.latency().isClearlySlow()) {
-                // Asking the caches first would take a quarter of a load's CPU time, only to improve the statistics.
-                return getAll(List.of(key)).get(0);
-            }
-            try {
-                return getCached(stored);
-            } catch (NotCached expected) {
-                long begunNanos = System.nanoTime();
-                byte[] row = engine.get(options, stored);
-                engine.latency().recordMiss(System.nanoTime() - begunNanos);
-                return row;
-            }
-        });
     }
 
     /** Uses keyMayExist first, because a get reports a miss by an exception, which costs several times the lookup. */
@@ -138,17 +119,19 @@ final class RocksRows implements RowReader {
     @Override
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         byte[] buffer = new byte[BUFFER_BYTES];
-        var seek = new Seek();
-        Engine.Visitor withoutPrefix = row -> {
-            seek.end();
-            return visitor.test(key(row, buffer), value(row, buffer));
+        Read<Boolean> visit = chosen -> {
+            // Only the seek is timed, because the timers make each step of an iterator half as slow again.
+            var seek = FileReadTimer.start(engine);
+            try {
+            return engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, row -> {
+                seek.stop();
+                return visitor.test(key(row, buffer), value(row, buffer));
+            });
+            } finally {
+                seek.stop();
+            }
         };
-        Read<Boolean> visit = chosen ->
-                engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, withoutPrefix);
-        boolean isStopped =
-                engine.guard().inside("read rows", () -> readsOnlyCaches ? fromCaches(visit) : visit.with(options));
-        seek.end();
-        return isStopped;
+        return engine.guard().inside("read rows", () -> readsOnlyCaches ? fromCaches(visit) : visit.with(options));
     }
 
     /**
@@ -174,19 +157,6 @@ final class RocksRows implements RowReader {
                 throw e;
             }
         });
-    }
-
-    /** Times an iteration up to its first row. The rest is mostly the visitor's work. */
-    private final class Seek {
-        private final long begunNanos = System.nanoTime();
-        private boolean hasEnded;
-
-        void end() {
-            if (!hasEnded) {
-                hasEnded = true;
-                engine.latency().recordRead(readsOnlyCaches ? 0 : (System.nanoTime() - begunNanos) / READS_PER_SEEK);
-            }
-        }
     }
 
     private static byte[] key(RocksIterator row, byte[] buffer) {

@@ -23,30 +23,52 @@ class DiskLatencyTest {
 
     @Test
     void aFewSlowReadsMakeTheDiskSlowUntilThePageCacheServesTheMisses() {
-        IntStream.range(0, 3).forEach(i -> latency.recordRead(CLOUD_VOLUME_NANOS));
+        IntStream.range(0, 4).forEach(i -> latency.record(CLOUD_VOLUME_NANOS, 1));
         assertThat(latency.isSlow()).isTrue();
 
-        IntStream.range(0, 100_000).forEach(i -> latency.recordMiss(CLOUD_VOLUME_NANOS));
-        assertThat(latency.isClearlySlow()).isTrue();
-        IntStream.range(0, 100).forEach(i -> latency.recordRead(PAGE_CACHE_NANOS));
-        assertThat(latency.isClearlySlow()).isFalse();
-        IntStream.range(0, 150).forEach(i -> latency.recordMiss(PAGE_CACHE_NANOS));
+        IntStream.range(0, 100_000).forEach(i -> latency.record(CLOUD_VOLUME_NANOS, 1));
+        IntStream.range(0, 30).forEach(i -> latency.record(10 * PAGE_CACHE_NANOS, 10));
         assertThat(latency.isSlow()).isFalse();
     }
 
     @Test
-    void theDiskStaysSlowIfOneReadInAHundredWaitsForIt() {
+    void theDiskStaysSlowIfMemoryServesAllOtherReads() {
         for (int i = 0; i < 10_000; i++) {
-            latency.recordRead(i % 100 == 0 ? CLOUD_VOLUME_NANOS : PAGE_CACHE_NANOS);
-            assertThat(latency.isSlow() || i < 200).isTrue();
+            boolean isMiss = i % 100 == 0;
+            latency.record(isMiss ? CLOUD_VOLUME_NANOS : 0, isMiss ? 1 : 0);
+            assertThat(latency.isSlow() || i < 500).isTrue();
         }
     }
 
     @Test
-    void rarePausesDoNotMakeItSlowAndAFastDiskIsWaitedFor() {
+    void threadsThatLoseTheirCoreDoNotMakeTheDiskSlow() {
         for (int i = 0; i < 20_000; i++) {
-            latency.recordRead(i % 2_000 == 0 ? 200 * CLOUD_VOLUME_NANOS : PAGE_CACHE_NANOS);
+            latency.record(i % 10 == 0 ? 4 * CLOUD_VOLUME_NANOS : PAGE_CACHE_NANOS, 1);
             assertThat(latency.withoutWaiting(latency::forbidsWaiting)).isFalse();
+        }
+    }
+
+    /** The timers are optional in builds of RocksDB. Without them, no disk would ever count as slow. */
+    @Test
+    void readsFromFilesAreRecorded(@TempDir Path directory) throws RocksDBException {
+        var engine = Engine.open(directory, 8 << 20, 64 << 20, new Corruption());
+        try {
+            int rows = 1_000;
+            try (var batch = new WriteBatch()) {
+                for (int i = 0; i < rows; i++) {
+                    batch.put(RowKeys.row(DATA_ID, key(i)), new byte[10_000]);
+                }
+                engine.write(batch);
+            }
+            var disk = engine.latency();
+            IntStream.range(0, rows).forEach(i -> rows(engine).get(key(i)));
+            assertThat(disk.recordedNanos()).as("from the memtable").isZero();
+
+            engine.flush();
+            IntStream.range(0, rows).forEach(i -> rows(engine).get(key(i)));
+            assertThat(disk.recordedNanos()).as("each row fills a block").isPositive();
+        } finally {
+            engine.close(() -> {});
         }
     }
 
@@ -95,7 +117,7 @@ class DiskLatencyTest {
                 } catch (NotCached expected) {
                     misses++;
                 }
-                assertThat(rows(engine).load(key)).isEqualTo(row(i));
+                assertThat(rows(engine).get(key)).isEqualTo(row(i));
                 assertThat(disk.withoutWaiting(() -> rows(engine).get(key))).isEqualTo(row(i));
             }
             // A compaction may have put several rows into one block.
@@ -119,7 +141,7 @@ class DiskLatencyTest {
     }
 
     private static byte[] key(int number) {
-        return new byte[] {0, RowLayout.FIELD, (byte) number};
+        return new byte[] {0, RowLayout.FIELD, (byte) (number >> 8), (byte) number};
     }
 
     /** Every other row is empty, like that of a set's member. */

@@ -1,0 +1,47 @@
+package io.aitta.storage.rocksdb;
+
+import java.util.concurrent.ThreadLocalRandom;
+import org.rocksdb.PerfContext;
+import org.rocksdb.PerfLevel;
+
+/**
+ * Reports to {@link DiskLatency} how long an operation on RocksDB has waited for files. The duration of the whole operation
+ * would not tell: with cold CPU caches, a get takes 300 microseconds of which the page cache's part is 40.
+ *
+ * <p>RocksDB's timers make a get a quarter slower, so only a sample of the operations is timed. The timers belong to a
+ * thread, so one thread must start and stop an instance, inside the {@link CloseGuard}.
+ */
+final class FileReadTimer {
+    private static final int OPERATIONS_PER_SAMPLE = 16;
+
+    private static final FileReadTimer NOT_SAMPLED = new FileReadTimer(null, null);
+
+    private final Engine engine;
+
+    /** RocksDB's counters of this thread, which need no closing. Null unless the timer is running. */
+    private PerfContext counters;
+
+    private FileReadTimer(Engine engine, PerfContext counters) {
+        this.engine = engine;
+        this.counters = counters;
+    }
+
+    static FileReadTimer start(Engine engine) {
+        if (ThreadLocalRandom.current().nextInt(OPERATIONS_PER_SAMPLE) != 0) {
+            return NOT_SAMPLED;
+        }
+        var counters = engine.db().getPerfContext();
+        counters.reset();
+        engine.db().setPerfLevel(PerfLevel.ENABLE_TIME_EXCEPT_FOR_MUTEX);
+        return new FileReadTimer(engine, counters);
+    }
+
+    /** Only the first call has an effect. */
+    void stop() {
+        if (counters != null) {
+            engine.db().setPerfLevel(PerfLevel.DISABLE);
+            engine.latency().record(counters.getBlockReadTime(), counters.getBlockReadCount());
+            counters = null;
+        }
+    }
+}

@@ -508,11 +508,11 @@ final class Engine {
     /** Waits for calls in progress, runs {@code first}, then flushes and closes the store. Idempotent. */
     void close(CloseGuard.Task first) {
         guard.close(() -> {
-            reclaimer.stop();
             try {
                 first.run();
                 flush();
             } finally {
+                reclaimer.stop();
                 db.close();
                 writeOptions.close();
                 readOptions.close();

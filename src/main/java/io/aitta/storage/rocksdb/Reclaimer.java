@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>At most one range waits for each dropped partition and each snapshot.
  */
-public final class Reclaimer {
+final class Reclaimer {
     private static final Logger log = LoggerFactory.getLogger(Reclaimer.class);
 
     private record KeyRange(byte[] from, byte[] to) {}
@@ -37,7 +37,7 @@ public final class Reclaimer {
     private boolean reclaimsAll;
     private boolean stopped;
 
-    public Reclaimer(RocksDB db) {
+    Reclaimer(RocksDB db) {
         this.db = db;
         thread = new ThreadPoolExecutor(1, 1, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), task -> {
             var made = new Thread(task, "aitta-store-reclaim");
@@ -48,7 +48,7 @@ public final class Reclaimer {
     }
 
     /** Reclaims the space of the deleted key range {@code [from, to)}. */
-    public synchronized void reclaim(byte[] from, byte[] to) {
+    synchronized void reclaim(byte[] from, byte[] to) {
         waiting.add(new KeyRange(from, to));
         if (waiting.size() == 1 && !stopped) {
             thread.execute(this::compactAll);
@@ -78,14 +78,18 @@ public final class Reclaimer {
         }
     }
 
-    /** Waits for the running compaction to stop. Queued ranges are left to RocksDB's automatic compaction. */
-    public void stop() {
+    /**
+     * Aborts all compactions, the automatic ones too, because a manual compaction would wait for those however long they
+     * take. RocksDB can only be closed afterwards. Queued ranges are left to its automatic compaction after the next start.
+     */
+    void stop() {
         synchronized (this) {
             stopped = true;
             waiting.clear();
         }
         options.setCanceled(true);
         optionsOfAll.setCanceled(true);
+        db.cancelAllBackgroundWork(false);
         thread.shutdown();
         boolean interrupted = false;
         while (!thread.isTerminated()) {

@@ -599,6 +599,11 @@ public final class KeySpace {
         return rows.beginScript();
     }
 
+    /** Returns the nanoseconds that a script has earned since the last call: see {@link TimeLimit}. */
+    public long earnScriptTime() {
+        return rows.earnScriptTime();
+    }
+
     /** The exception that aborts the operation because a script has used up its time. */
     public RuntimeException timeLimitExceeded() {
         return rows.timeLimit().exceeded();

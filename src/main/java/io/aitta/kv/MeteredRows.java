@@ -84,6 +84,11 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     private long busyNanosAtSavepoint;
     private long scriptNanos;
     private long busyNanosBeforeScript;
+    private int rowsAtSavepoint;
+
+    /** The extra time that the scripts of the current operation have earned: see {@link TimeLimit}. */
+    private long earnedNanos;
+
     private Optional<String> growthRejection = Optional.empty();
 
     /** @param base the rows before this entry */
@@ -133,6 +138,8 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         rowBytesAtSavepoint = rowBytes;
         logBytesAtSavepoint = logBytes;
         busyNanosAtSavepoint = busyNanos;
+        rowsAtSavepoint = batch.size();
+        earnedNanos = 0;
     }
 
     /** Undoes the writes of the current operation. Its reads still count, since they took time. */
@@ -181,7 +188,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     private long nanosLeft() {
-        return timeLimit.nanos() - usedNanos();
+        return timeLimit.nanos() + earnedNanos - usedNanos();
     }
 
     void checkTime() {
@@ -198,6 +205,13 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         checkTime();
         busyNanosBeforeScript = busyNanos;
         return nanosLeft();
+    }
+
+    /** Called after each command of a script. Returns how much longer the script may run now, in nanoseconds. */
+    long earnScriptTime() {
+        long more = Math.max(0, timeLimit.earnedNanos(batch.size() - rowsAtSavepoint) - earnedNanos);
+        earnedNanos += more;
+        return more;
     }
 
     /** A script may compute for long between two checks, so it measures its own time. */

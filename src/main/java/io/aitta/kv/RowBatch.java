@@ -41,6 +41,11 @@ public final class RowBatch implements RowLayout.Writer {
         return Collections.unmodifiableNavigableMap(rows);
     }
 
+    /** The number of different rows that are written or deleted, without those of deleted ranges. */
+    int size() {
+        return rows.size();
+    }
+
     @Override
     public void put(byte[] key, byte[] row) {
         set(rows, key, row);

@@ -6,11 +6,25 @@ import java.util.function.LongSupplier;
 /**
  * How long one command, transaction or script may run: the setting {@code aitta.limits.execution-time}.
  *
+ * <p>A script earns more time with each row that it changes, because an application cannot split the scripts of its
+ * libraries. BullMQ, for example, drains a whole queue in one. A script that loops without changing more rows earns nothing.
+ *
  * @param clock monotonic, in nanoseconds
  */
 public record TimeLimit(long nanos, LongSupplier clock) {
     /** The default of the setting, for stores outside of a node. */
     public static final long DEFAULT_NANOS = 5_000_000_000L;
+
+    /** No script runs longer than this many times the limit. */
+    public static final int MAX_SCRIPT_FACTOR = 12;
+
+    /** By default a row earns a millisecond: several times what a script needs to find a key and change it. */
+    private static final int ROWS_PER_LIMIT = 5_000;
+
+    /** The extra time of a script that has changed this many different rows, in nanoseconds. */
+    long earnedNanos(long rows) {
+        return nanos / ROWS_PER_LIMIT * Math.min(rows, (MAX_SCRIPT_FACTOR - 1L) * ROWS_PER_LIMIT);
+    }
 
     /** Aborts an operation that has exceeded this limit. */
     RuntimeException exceeded() {

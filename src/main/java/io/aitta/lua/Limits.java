@@ -124,6 +124,10 @@ public final class Limits {
         watch(state);
     }
 
+    synchronized void extendTime(long nanos) {
+        nanosLeft += nanos;
+    }
+
     /** @param thread must not be garbage collected before {@link #stop} */
     synchronized void watch(long thread) {
         threads.add(thread);

@@ -117,6 +117,13 @@ public final class Sandbox implements AutoCloseable {
         }
     }
 
+    /** Lets the running script take this many nanoseconds longer. */
+    public void extendTime(long nanos) {
+        if (nanos > 0) {
+            limits.extendTime(nanos);
+        }
+    }
+
     /** Scales the memory limits of the next scripts to the size of a request, in bytes. */
     public void allowRequestsOf(int bytes) {
         limits.allowRequestsOf(bytes);

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.kv.redis.Scripts;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Release;
 import io.aitta.proto.record.v1.GetOperation;
@@ -77,5 +78,13 @@ public final class Commands {
                         ? null
                         : element.getText().toStringUtf8())
                 .toList();
+    }
+
+    /** EVALSHA without keys, with the script attached as the Redis port does it. */
+    static RedisCommand script(String source) {
+        var script = Scripts.of(ByteString.copyFromUtf8(source));
+        return command("evalsha", script.getSha(), 0).toBuilder()
+                .setScript(script.toBuilder().setCallerMayWrite(true))
+                .build();
     }
 }

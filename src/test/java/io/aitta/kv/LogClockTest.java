@@ -22,13 +22,6 @@ class LogClockTest {
 
     private final MemoryState state = new MemoryState();
 
-    private static RedisCommand script(String source) {
-        var script = Scripts.of(ByteString.copyFromUtf8(source));
-        return Commands.command("evalsha", script.getSha(), 0).toBuilder()
-                .setScript(script.toBuilder().setCallerMayWrite(true))
-                .build();
-    }
-
     private List<RedisReply> repeat(int times, long nowMillis, RedisCommand command) {
         return state.apply(nowMillis, Collections.nCopies(times, Commands.write(Commands.request(command)))).stream()
                 .map(Outcome::getRedis)
@@ -45,7 +38,7 @@ class LogClockTest {
     void timeIncreasesWithinABatchAndAcrossFailoversToSlowerClocks() {
         var replies = new ArrayList<RedisReply>();
         for (long behindMillis : List.of(0, 0, 3_000)) {
-            replies.addAll(repeat(1_100, NOW_MILLIS - behindMillis, script("return redis.call('time')")));
+            replies.addAll(repeat(1_100, NOW_MILLIS - behindMillis, Commands.script("return redis.call('time')")));
             replies.addAll(repeat(3, NOW_MILLIS - behindMillis, TIME));
             state.reload();
         }
@@ -89,7 +82,7 @@ class LogClockTest {
                                 Commands.command("set", "k", "v", "px", 100),
                                 Commands.command("pexpiretime", "k"),
                                 TIME,
-                                script("return redis.call('time')")))))
+                                Commands.script("return redis.call('time')")))))
                 .get(0)
                 .getRedis();
 
@@ -109,7 +102,7 @@ class LogClockTest {
                                 IntStream.range(0, 100).boxed())
                         .toArray()));
 
-        var members = Stream.generate(() -> repeat(1, NOW_MILLIS, script("return redis.call('srandmember', 'set')")))
+        var members = Stream.generate(() -> repeat(1, NOW_MILLIS, Commands.script("return redis.call('srandmember', 'set')")))
                 .limit(30);
 
         assertThat(members.distinct()).hasSizeGreaterThan(15);
@@ -117,7 +110,7 @@ class LogClockTest {
 
     @Test
     void randomNumbersDifferBetweenTheScriptsOfABatch() {
-        assertThat(repeat(20, NOW_MILLIS, script("return tostring(math.random())")))
+        assertThat(repeat(20, NOW_MILLIS, Commands.script("return tostring(math.random())")))
                 .doesNotHaveDuplicates();
     }
 
@@ -127,7 +120,7 @@ class LogClockTest {
         var numbers = repeat(
                 1,
                 NOW_MILLIS,
-                script("local all = {} for _, seed in ipairs({1, 2, 3, -5, 1700000000123456}) do math.randomseed(seed)"
+                Commands.script("local all = {} for _, seed in ipairs({1, 2, 3, -5, 1700000000123456}) do math.randomseed(seed)"
                         + " all[#all + 1] = math.random(1000) .. ' ' .. math.random(-9, 9) end return all"));
 
         assertThat(Commands.texts(numbers.get(0))).containsExactly("42 -1", "913 -6", "784 7", "817 -5", "388 5");

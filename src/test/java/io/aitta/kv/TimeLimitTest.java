@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.common.SizeLimits;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.proto.record.v1.RedisCommand;
@@ -28,6 +29,31 @@ class TimeLimitTest {
                 redis.state.apply(1, Commands.write(Commands.multi(commands))).get(0);
         assertThat(outcome.getRejected().getMessage()).contains(TOO_SLOW);
         assertThat(redis.call("exists k")).isEqualTo(0L);
+    }
+
+    /** Each command takes a few ticks, and 20,000 of them take more than 5 s. */
+    @Test
+    void aScriptEarnsTimeOnlyByChangingDifferentRows() {
+        redis.state.tickNanos = 100_000;
+        String reads = " redis.call('exists', 'a', 'b', 'c', 'd') end return 1";
+        assertThat(eval("for i = 1, 20000 do redis.call('set', 'same', i)" + reads))
+                .contains(TOO_SLOW);
+        assertThat(eval("for i = 1, 20000 do redis.call('set', i, i)" + reads)).isEmpty();
+        assertThat(redis.call("exists same 1 20000")).isEqualTo(2L);
+    }
+
+    @Test
+    void theTimeThatAScriptCanEarnIsLimited() {
+        redis.state.tickNanos = 100_000;
+        assertThat(eval("for i = 1, 200000 do redis.call('set', i, i) redis.call('exists', 'a', 'b', 'c', 'd') end"))
+                .contains(TOO_SLOW);
+    }
+
+    /** Returns the message of the rejection; empty if there is none. */
+    private String eval(String source) {
+        var request = Commands.request(Commands.script(source)).toBuilder();
+        request.getTableBuilder().setMaxRequestBytes(SizeLimits.DEFAULT_REQUEST);
+        return redis.state.apply(1, Commands.write(request.build())).get(0).getRejected().getMessage();
     }
 
     @Test

@@ -84,9 +84,15 @@ final class Step {
 
     Write write() {
         byte[] operation = Operations.encode(Operation.newBuilder().setRedis(request), null);
-        return allSlots == null
+        var write = allSlots == null
                 ? Write.toKeys(partition, slot, operation)
                 : Write.toAllKeys(partition, allSlots, operation);
+        for (var command : request.getCommandsList()) {
+            if (command.hasScript()) {
+                return write.withScript();
+            }
+        }
+        return write;
     }
 
     /** The same read, with newer routes. */

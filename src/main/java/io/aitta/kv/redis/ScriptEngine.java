@@ -163,6 +163,7 @@ final class ScriptEngine {
         } catch (RedisException rejected) {
             reply = DataCommands.replyUnlessLimit(rejected);
         }
+        sandbox.extendTime(keys.earnScriptTime());
         stack.resize(0);
         replies.push(stack, reply);
         return raisesErrors && reply.getKind() == RedisReply.Kind.ERROR ? LuaFunction.RAISE : 1;

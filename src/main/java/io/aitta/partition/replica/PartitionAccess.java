@@ -148,15 +148,21 @@ public interface PartitionAccess {
      *     CROSS_SLOT if there are several
      * @param operation a serialized {@code aitta.record.v1.Operation}; the caller has checked its size, and must not change it
      * @param connection any number. A write that waits for the disk holds up only the later writes with the same number
+     * @param hasScript whether the operation runs a script, which may take longer than its deadline:
+     *     see {@link io.aitta.kv.TimeLimit}
      */
-    record Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation, int connection) {
+    record Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation, int connection, boolean hasScript) {
         /** A write of the node itself. These have the connection 0. */
         public Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation) {
-            this(partition, slots, isDivisible, operation, 0);
+            this(partition, slots, isDivisible, operation, 0, false);
         }
 
         public Write from(int otherConnection) {
-            return new Write(partition, slots, isDivisible, operation, otherConnection);
+            return new Write(partition, slots, isDivisible, operation, otherConnection, hasScript);
+        }
+
+        public Write withScript() {
+            return new Write(partition, slots, isDivisible, operation, connection, true);
         }
 
         /** @param slot that of the operation's keys; negative if they have several */

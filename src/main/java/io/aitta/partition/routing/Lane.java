@@ -1,5 +1,6 @@
 package io.aitta.partition.routing;
 
+import io.aitta.kv.TimeLimit;
 import com.google.common.collect.Lists;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -74,6 +75,9 @@ final class Lane {
 
         /** Why an attempt's outcome is unknown; null if none is. */
         String doubt;
+
+        /** Whether one of the writes has a script, which may keep the primary busy beyond the deadlines. */
+        boolean hasScript;
 
         /**
          * Such a batch is never sent again. The prefix that was acknowledged may be lost, and another attempt could then
@@ -185,6 +189,7 @@ final class Lane {
                     waiters.bind(waiter);
                 }
                 next.writes.add(write);
+                next.hasScript |= write.write.hasScript();
                 next.operations.add(write.encode());
                 next.tags.add(Deferral.tag(write.connection(), write.mayBeDeferred()));
                 bytes += write.write.operation().length;
@@ -224,7 +229,8 @@ final class Lane {
         long most = Long.MIN_VALUE;
         for (var write : batch.writes) {
             if (write.isNeeded()) {
-                long left = write.hasDeadline() ? write.deadlineNanos - now : DEFAULT_ATTEMPT_NANOS;
+                boolean isInOvertime = isLate(write, now) && !isOverdue(write, now);
+                long left = write.hasDeadline() && !isInOvertime ? write.deadlineNanos - now : DEFAULT_ATTEMPT_NANOS;
                 least = Math.min(least, left);
                 most = Math.max(most, left);
             }
@@ -262,7 +268,7 @@ final class Lane {
         state = batch.doubt == null ? State.READY : State.PAUSED;
         batch.doubt = unknown.message();
         long now = table.node.clock.nanos();
-        giveUp(write -> batch.isFast() || isLate(write, now), batch.doubt);
+        giveUp(write -> batch.isFast() || isOverdue(write, now), batch.doubt);
     }
 
     private void takeRejection(Rejection rejection) {
@@ -276,7 +282,8 @@ final class Lane {
         if (batch.doubt != null) {
             // "Not begun before the deadline" holds for this attempt only.
             boolean isLate = rejection.reason() == ErrorReason.DEADLINE_EXCEEDED;
-            giveUp(fails.or(write -> isLate(write, now)), isLate ? batch.doubt : rejection.message());
+            Predicate<QueuedWrite> timesOut = isLate ? write -> isOverdue(write, now) : write -> isLate(write, now);
+            giveUp(fails.or(timesOut), isLate ? batch.doubt : rejection.message());
         } else {
             batch.writes.stream().filter(write -> isFinal).forEach(write -> complete(write, rejection));
             dissolve();
@@ -426,7 +433,7 @@ final class Lane {
         queue.removeIf(write -> !write.isNeeded());
         if (batch != null) {
             long before = state == State.SENT ? now - GRACE_NANOS : now;
-            giveUp(write -> isLate(write, before), "no response from partition " + partition + " before the deadline");
+            giveUp(write -> isOverdue(write, before), "no response from partition " + partition + " before the deadline");
         }
         waiters.sweep(now);
         if (loadingUntilNanos.values().removeIf(until -> until - now <= 0)) {
@@ -445,6 +452,15 @@ final class Lane {
 
     private static boolean isLate(QueuedWrite write, long nowNanos) {
         return write.hasDeadline() && write.deadlineNanos - nowNanos <= 0;
+    }
+
+    /**
+     * Whether a write of the batch has waited long enough for a primary that is silent. A primary is silent while it runs a
+     * script, so such a batch gets as much more time as the script can earn. Any sign of an outage ends it at its deadline.
+     */
+    private boolean isOverdue(QueuedWrite write, long nowNanos) {
+        long overtimeNanos = batch.hasScript ? (TimeLimit.MAX_SCRIPT_FACTOR - 1) * write.call.timeoutNanos : 0;
+        return isLate(write, nowNanos - overtimeNanos);
     }
 
     /** Completes a write that is in no batch, if it is late. */

@@ -2,9 +2,7 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.redis.Scripts;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.RedisReply;
@@ -102,7 +100,8 @@ class LogClockTest {
                                 IntStream.range(0, 100).boxed())
                         .toArray()));
 
-        var members = Stream.generate(() -> repeat(1, NOW_MILLIS, Commands.script("return redis.call('srandmember', 'set')")))
+        var members = Stream.generate(
+                        () -> repeat(1, NOW_MILLIS, Commands.script("return redis.call('srandmember', 'set')")))
                 .limit(30);
 
         assertThat(members.distinct()).hasSizeGreaterThan(15);
@@ -120,8 +119,9 @@ class LogClockTest {
         var numbers = repeat(
                 1,
                 NOW_MILLIS,
-                Commands.script("local all = {} for _, seed in ipairs({1, 2, 3, -5, 1700000000123456}) do math.randomseed(seed)"
-                        + " all[#all + 1] = math.random(1000) .. ' ' .. math.random(-9, 9) end return all"));
+                Commands.script(
+                        "local all = {} for _, seed in ipairs({1, 2, 3, -5, 1700000000123456}) do math.randomseed(seed)"
+                                + " all[#all + 1] = math.random(1000) .. ' ' .. math.random(-9, 9) end return all"));
 
         assertThat(Commands.texts(numbers.get(0))).containsExactly("42 -1", "913 -6", "784 7", "817 -5", "388 5");
     }

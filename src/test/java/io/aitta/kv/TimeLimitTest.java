@@ -1,8 +1,8 @@
 package io.aitta.kv;
 
-import io.aitta.common.SizeLimits;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
@@ -53,7 +53,11 @@ class TimeLimitTest {
     private String eval(String source) {
         var request = Commands.request(Commands.script(source)).toBuilder();
         request.getTableBuilder().setMaxRequestBytes(SizeLimits.DEFAULT_REQUEST);
-        return redis.state.apply(1, Commands.write(request.build())).get(0).getRejected().getMessage();
+        return redis.state
+                .apply(1, Commands.write(request.build()))
+                .get(0)
+                .getRejected()
+                .getMessage();
     }
 
     @Test

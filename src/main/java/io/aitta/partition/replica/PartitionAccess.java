@@ -151,7 +151,13 @@ public interface PartitionAccess {
      * @param hasScript whether the operation runs a script, which may take longer than its deadline:
      *     see {@link io.aitta.kv.TimeLimit}
      */
-    record Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation, int connection, boolean hasScript) {
+    record Write(
+            PartitionId partition,
+            SlotRange slots,
+            boolean isDivisible,
+            byte[] operation,
+            int connection,
+            boolean hasScript) {
         /** A write of the node itself. These have the connection 0. */
         public Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation) {
             this(partition, slots, isDivisible, operation, 0, false);

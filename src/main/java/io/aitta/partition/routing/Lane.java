@@ -1,10 +1,10 @@
 package io.aitta.partition.routing;
 
-import io.aitta.kv.TimeLimit;
 import com.google.common.collect.Lists;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Deferral;
+import io.aitta.kv.TimeLimit;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.Response;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -433,7 +433,9 @@ final class Lane {
         queue.removeIf(write -> !write.isNeeded());
         if (batch != null) {
             long before = state == State.SENT ? now - GRACE_NANOS : now;
-            giveUp(write -> isOverdue(write, before), "no response from partition " + partition + " before the deadline");
+            giveUp(
+                    write -> isOverdue(write, before),
+                    "no response from partition " + partition + " before the deadline");
         }
         waiters.sweep(now);
         if (loadingUntilNanos.values().removeIf(until -> until - now <= 0)) {

@@ -1,9 +1,9 @@
 package io.aitta.storage.rocksdb;
 
-import java.util.concurrent.atomic.LongAdder;
 import io.aitta.kv.RowReader;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 
 /**

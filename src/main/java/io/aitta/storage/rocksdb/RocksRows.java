@@ -65,12 +65,12 @@ final class RocksRows implements RowReader {
         }
         var timer = FileReadTimer.start(engine);
         try {
-        if (keys.size() == 1) {
-            rows.add(engine.get(options, RowKeys.row(dataId, keys.get(0))));
-        } else {
-            rows.addAll(engine.get(
-                    keys.stream().map(key -> RowKeys.row(dataId, key)).toList()));
-        }
+            if (keys.size() == 1) {
+                rows.add(engine.get(options, RowKeys.row(dataId, keys.get(0))));
+            } else {
+                rows.addAll(engine.get(
+                        keys.stream().map(key -> RowKeys.row(dataId, key)).toList()));
+            }
         } finally {
             timer.stop();
         }
@@ -123,10 +123,10 @@ final class RocksRows implements RowReader {
             // Only the seek is timed, because the timers make each step of an iterator half as slow again.
             var seek = FileReadTimer.start(engine);
             try {
-            return engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, row -> {
-                seek.stop();
-                return visitor.test(key(row, buffer), value(row, buffer));
-            });
+                return engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, row -> {
+                    seek.stop();
+                    return visitor.test(key(row, buffer), value(row, buffer));
+                });
             } finally {
                 seek.stop();
             }

@@ -28,7 +28,8 @@ class ReclaimerTest {
         }
         // The compaction of these files takes 40 s.
         try (var disk = new RateLimiter(100_000);
-                var options = new Options().setWritableFileMaxBufferSize(64 << 10).setRateLimiter(disk);
+                var options =
+                        new Options().setWritableFileMaxBufferSize(64 << 10).setRateLimiter(disk);
                 var db = RocksDB.open(options, directory.toString())) {
             Await.until("a compaction runs", TIMEOUT, () -> runningCompactions(db) > 0);
 

@@ -52,7 +52,8 @@ public class ColdReads {
      */
     final void load(LocalReplica replica, List<Trial> trials, Priority priority, long deadlineNanos, Runnable then) {
         loads.increment();
-        new RowLoad(replica, executor(priority), deadlineNanos, then).start(trials);
+        // One load may use all threads, because it can stand for the reads of many connections.
+        new RowLoad(replica, executor(priority), threads.limit(), deadlineNanos, then).start(trials);
     }
 
     public final IoThreads threads() {

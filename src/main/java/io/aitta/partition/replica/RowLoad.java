@@ -33,9 +33,6 @@ final class RowLoad {
     /** No further pass begins after this long, so that slow requests are not run again and again. */
     private static final long PASSES_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** The tasks that one load has queued or running, so that a large request takes turns with the others. */
-    private static final int MAX_TASKS = 32;
-
     /** The heap for the keys of one load: about 10,000 short ones. The request itself reads any further rows. */
     private static final int MAX_KEY_BYTES = 3 << 19;
 
@@ -45,6 +42,7 @@ final class RowLoad {
     private final LocalReplica replica;
     private final ReplicaStore store;
     private final Executor threads;
+    private final int maxTasks;
     private final long deadlineNanos;
     private final Runnable then;
     private final long begunNanos;
@@ -54,10 +52,14 @@ final class RowLoad {
 
     private final AtomicInteger keyBytes = new AtomicInteger();
 
-    RowLoad(LocalReplica replica, Executor threads, long deadlineNanos, Runnable then) {
+    /**
+     * @param maxTasks how many tasks the load may have queued or running, so that a large request takes turns with the others
+     */
+    RowLoad(LocalReplica replica, Executor threads, int maxTasks, long deadlineNanos, Runnable then) {
         this.replica = replica;
         this.store = replica.store();
         this.threads = threads;
+        this.maxTasks = maxTasks;
         this.deadlineNanos = deadlineNanos;
         this.then = then;
         this.begunNanos = replica.nowNanos();
@@ -115,7 +117,7 @@ final class RowLoad {
                         action.accept(items.get(item));
                     }
                 } finally {
-                    if (item + MAX_TASKS < items.size()) {
+                    if (item + maxTasks < items.size()) {
                         threads.execute(this);
                     }
                     if (left.decrementAndGet() == 0) {
@@ -124,7 +126,7 @@ final class RowLoad {
                 }
             }
         };
-        for (int others = Math.min(items.size(), MAX_TASKS) - 1; others > 0; others--) {
+        for (int others = Math.min(items.size(), maxTasks) - 1; others > 0; others--) {
             threads.execute(task);
         }
         task.run();

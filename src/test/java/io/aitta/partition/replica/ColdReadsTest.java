@@ -54,7 +54,7 @@ class ColdReadsTest extends LiveGroup {
         start(new NodeId("n1"));
         node = nodes.get(0);
         node.replicas.setClusterVersion(Release.CURRENT.maxVersion());
-        coldReads = new ColdReads(Planted.slowDisk(node.store), 1) {
+        coldReads = new ColdReads(Planted.slowDisk(node.store), 128) {
             @Override
             Executor executor(IoThreads.Priority priority) {
                 return ioTasks::add;
@@ -90,23 +90,24 @@ class ColdReadsTest extends LiveGroup {
 
     @Test
     void theRowsOfACommandOrAPipelineAreReadConcurrently() {
-        var keys = keys("k", 40);
-        var fields = keys("f", 20);
+        var keys = keys("k", 100);
+        var fields = keys("f", 50);
         writeCold(List.of(
-                Commands.write(arguments("mset", pairs(keys))),
+                Commands.write(arguments("mset", pairs(keys.subList(0, 50)))),
+                Commands.write(arguments("mset", pairs(keys.subList(50, 100)))),
                 Commands.write(arguments("hset", Stream.concat(Stream.of("hash"), pairs(fields))))));
 
-        var mget = command(arguments("mget", keys.subList(0, 20).stream()));
+        var mget = command(arguments("mget", keys.subList(0, 50).stream()));
         assertThat(Commands.texts(readConcurrently(List.of(Commands.read(mget))).get(0)))
-                .hasSize(20)
+                .hasSize(50)
                 .containsOnly(VALUE);
         var hmget = command(arguments("hmget", Stream.concat(Stream.of("hash"), fields.stream())));
         assertThat(Commands.texts(
                         readConcurrently(List.of(Commands.read(hmget))).get(0)))
-                .hasSize(20)
+                .hasSize(50)
                 .containsOnly(VALUE);
-        assertThat(readConcurrently(FakeStore.gets(keys.subList(20, 40).toArray(String[]::new))))
-                .hasSize(20);
+        assertThat(readConcurrently(FakeStore.gets(keys.subList(50, 100).toArray(String[]::new))))
+                .hasSize(50);
     }
 
     @Test
@@ -169,7 +170,7 @@ class ColdReadsTest extends LiveGroup {
                 .isNull();
     }
 
-    /** Serves reads of 20 cold rows. One I/O thread reads a row itself, and hands the other 19 to further threads at once. */
+    /** Serves reads of 50 cold rows. One I/O thread reads a row itself, and hands the other 49 to further threads at once. */
     private List<RedisReply> readConcurrently(List<GetOperation> gets) {
         var response = read(gets);
         int mostTasks = 0;
@@ -178,7 +179,7 @@ class ColdReadsTest extends LiveGroup {
             task.run();
             mostTasks = Math.max(mostTasks, ioTasks.size());
         }
-        assertThat(mostTasks).isEqualTo(19);
+        assertThat(mostTasks).isEqualTo(49);
         return loadUntil(response).outcomes().stream().map(GetOutcome::getRedis).toList();
     }
 

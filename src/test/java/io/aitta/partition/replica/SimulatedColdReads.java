@@ -15,7 +15,7 @@ final class SimulatedColdReads extends ColdReads {
 
     /** @param process runs work unless the process is paused or has ended */
     SimulatedColdReads(ShellWorld world, Executor process) {
-        super(new DiskLatency(), 1);
+        super(new DiskLatency(), 32);
         this.world = world;
         this.process = process;
     }

@@ -36,6 +36,11 @@ final class FileReadTimer {
         return new FileReadTimer(engine, counters);
     }
 
+    /** Whether the operation is in the sample, and the timer has not been stopped. */
+    boolean isRunning() {
+        return counters != null;
+    }
+
     /** Only the first call has an effect. */
     void stop() {
         if (counters != null) {

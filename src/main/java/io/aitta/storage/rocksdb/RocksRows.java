@@ -65,15 +65,20 @@ final class RocksRows implements RowReader {
         }
         var timer = FileReadTimer.start(engine);
         try {
+            byte[] first = RowKeys.row(dataId, keys.get(0));
             if (keys.size() == 1) {
-                rows.add(engine.get(options, RowKeys.row(dataId, keys.get(0))));
-            } else {
-                rows.addAll(engine.get(
-                        keys.stream().map(key -> RowKeys.row(dataId, key)).toList()));
+                rows.add(engine.get(options, first));
+                return rows;
+            }
+            if (timer.isRunning()) {
+                // RocksDB does not time the file reads of a multiGet, so the sample is a get of one of its rows.
+                engine.get(options, first);
             }
         } finally {
             timer.stop();
         }
+        rows.addAll(
+                engine.get(keys.stream().map(key -> RowKeys.row(dataId, key)).toList()));
         return rows;
     }
 
@@ -123,10 +128,10 @@ final class RocksRows implements RowReader {
             // Only the seek is timed, because the timers make each step of an iterator half as slow again.
             var seek = FileReadTimer.start(engine);
             try {
-                return engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, row -> {
-                    seek.stop();
-                    return visitor.test(key(row, buffer), value(row, buffer));
-                });
+            return engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, row -> {
+                seek.stop();
+                return visitor.test(key(row, buffer), value(row, buffer));
+            });
             } finally {
                 seek.stop();
             }

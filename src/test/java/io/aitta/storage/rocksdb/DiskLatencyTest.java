@@ -72,6 +72,33 @@ class DiskLatencyTest {
         }
     }
 
+    /** RocksDB's multiGet counts its blocks without timing them, which would make any disk look fast. */
+    @Test
+    void readsOfSeveralRowsAreTimedToo(@TempDir Path directory) throws RocksDBException {
+        var engine = Engine.open(directory, 8 << 20, 64 << 20, new Corruption());
+        try {
+            int rows = 1_000;
+            try (var batch = new WriteBatch()) {
+                for (int i = 0; i <= rows; i++) {
+                    batch.put(RowKeys.row(DATA_ID, key(i)), new byte[10_000]);
+                }
+                engine.write(batch);
+            }
+            engine.flush();
+            // This caches the index and the filter, whose reads would be timed in any case.
+            for (int i = 0; i <= rows; i += 20) {
+                engine.get(RowKeys.row(DATA_ID, key(i)));
+            }
+
+            for (int i = 0; i < rows; i += 2) {
+                assertThat(rows(engine).getAll(List.of(key(i), key(i + 1)))).doesNotContainNull();
+            }
+            assertThat(engine.latency().recordedNanos()).isPositive();
+        } finally {
+            engine.close(() -> {});
+        }
+    }
+
     @Test
     void mostLookupsAreSkippedWhileAllMissAndNoneAfterAHit() {
         int lookups = 0;

@@ -237,7 +237,8 @@ public interface PartitionAccess {
      * effect in the order of the calls, across failovers, primary transfers and splits. They are sent again until their
      * deadline if necessary.
      *
-     * @param deadlineNanos on the clock of {@link System#nanoTime()}; the responses come shortly after it at the latest
+     * @param deadlineNanos on the clock of {@link System#nanoTime()}; the responses come shortly after it at the latest,
+     *     unless the caller is patient and its writes share a batch with {@linkplain Write#hasScript a script}
      * @param isPatient for a caller that has no other writes to these partitions in progress, and no other node to try. Its
      *     writes also wait while this node reaches no majority, and take turns with those of later calls. After each
      *     turn, those that are left have the whole time until the deadline again. The call is a connection of its own

@@ -459,9 +459,11 @@ final class Lane {
     /**
      * Whether a write of the batch has waited long enough for a primary that is silent. A primary is silent while it runs a
      * script, so such a batch gets as much more time as the script can earn. Any sign of an outage ends it at its deadline.
+     * A caller that is not patient has chosen its own deadline, and gets no more time.
      */
     private boolean isOverdue(QueuedWrite write, long nowNanos) {
-        long overtimeNanos = batch.hasScript ? (TimeLimit.MAX_SCRIPT_FACTOR - 1) * write.call.timeoutNanos : 0;
+        boolean getsOvertime = batch.hasScript && write.call.isPatient;
+        long overtimeNanos = getsOvertime ? (TimeLimit.MAX_SCRIPT_FACTOR - 1) * write.call.timeoutNanos : 0;
         return isLate(write, nowNanos - overtimeNanos);
     }
 

@@ -222,6 +222,28 @@ class PartitionRouterTest {
         assertThat(responses.await(2)).allMatch(WriteReply.Unknown.class::isInstance);
     }
 
+    /** A gRPC client has given up at its deadline, so a later attempt must not begin its write. */
+    @Test
+    void aScriptIsSentAgainAfterItsDeadlineWithoutTheWritesOfImpatientCallers() {
+        placements.primary = Optional.of(N2);
+        var script = PartitionAccess.Write.toPartition(PARTITION, key("script")).withScript();
+        var other = PartitionAccess.Write.toPartition(PARTITION, key("other"));
+        var ofOther = new Responses();
+        long deadline = deadline(Duration.ofSeconds(1));
+        Round.run(() -> {
+            router.write(List.of(script), Acknowledgement.QUORUM, deadline, true, responses);
+            router.write(List.of(other), Acknowledgement.QUORUM, deadline, false, ofOther);
+        });
+        var first = remote.get(N2).expectMessageClass(Replica.Write.class);
+
+        var again = remote.get(N2).expectMessageClass(Replica.Write.class, LONG);
+        assertThat(again.stamp()).isEqualTo(first.stamp());
+        assertThat(again.operations()).containsExactly(key("script"), new byte[0]);
+        assertThat(ofOther.await(1)).allMatch(WriteReply.Unknown.class::isInstance);
+        respond(again, 1, "A", "B");
+        assertThat(responses.await(1)).allMatch(WriteReply.Done.class::isInstance);
+    }
+
     @Test
     void aDeadlineThatHasPassedRejectsAllAtOnce() {
         placements.primary = Optional.of(N2);

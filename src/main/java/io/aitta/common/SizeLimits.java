@@ -34,7 +34,7 @@ public final class SizeLimits {
      */
     public static final int APPEND = 900_000;
 
-    /** The maximum size of a log entry with several operations, apart from the sessions that it evicts. */
+    /** The maximum size of a log entry with several operations, apart from a slow last one and evicted sessions. */
     public static final int BATCH = 640 << 10;
 
     /** Once an entry's operations have read and written this many bytes, further operations wait for the next entry. */

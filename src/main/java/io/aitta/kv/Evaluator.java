@@ -897,7 +897,9 @@ public final class Evaluator {
         /** Counts an outcome and returns it; null if it makes the entry too large. The first one of an entry always fits. */
         private byte[] admit(byte[] outcome, int overheadBytes) {
             long bytes = outcomeBytes + outcome.length + overheadBytes;
-            if (!isEmpty() && rows.logBytes() + bytes > maxBytes) {
+            // A slow script would be past its deadline before it could run again, so it may make the entry large.
+            long limit = rows.isOperationSlow() ? Math.max(maxBytes, 2L * rows.maxBytes()) : maxBytes;
+            if (!isEmpty() && rows.logBytes() + bytes > limit) {
                 return null;
             }
             outcomeBytes = bytes;

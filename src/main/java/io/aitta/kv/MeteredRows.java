@@ -171,6 +171,11 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
                 || busyNanos >= ENTRY_NANOS;
     }
 
+    /** Whether the current operation alone has used up the time of an entry. */
+    boolean isOperationSlow() {
+        return usedNanos() >= ENTRY_NANOS;
+    }
+
     /** Whether the current operation has enough budget left for optional work. */
     boolean hasHeadroom() {
         return readBytes - readBytesAtSavepoint < MIN_READ_BYTES / 4

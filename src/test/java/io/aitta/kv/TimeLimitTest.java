@@ -3,6 +3,7 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.SizeLimits;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
@@ -49,8 +50,22 @@ class TimeLimitTest {
                 .contains(TOO_SLOW);
     }
 
+    /** If the script were left for the next entry, its deadline could have passed by then. */
+    @Test
+    void aSlowScriptIsNotDiscardedForBeingTooLargeToShareAnEntry() {
+        var operations = List.of(
+                Commands.write("set", "k", "v"),
+                script("for i = 1, 5000 do redis.call('set', i, ('x'):rep(200), 'get') end"));
+        redis.state.tickNanos = 100_000;
+        assertThat(redis.state.evaluate(1, operations)).hasSize(2).noneMatch(Outcome::hasRejected);
+    }
+
     /** Returns the message of the rejection; empty if there is none. */
     private String eval(String source) {
+        return redis.state.apply(1, script(source)).get(0).getRejected().getMessage();
+    }
+
+    private static byte[] script(String source) {
         var request = Commands.request(Commands.script(source)).toBuilder();
         request.getTableBuilder().setMaxRequestBytes(SizeLimits.DEFAULT_REQUEST);
         return redis.state
@@ -58,6 +73,7 @@ class TimeLimitTest {
                 .get(0)
                 .getRejected()
                 .getMessage();
+        return Commands.write(request.build());
     }
 
     @Test

@@ -687,7 +687,7 @@ public final class Evaluator {
             if (outcome.hasRejected() || outcome.hasDeferred()) {
                 return admit(outcome);
             }
-            if (!admitsExpiryTimes && expiryTimesIn(keys.ownChanges()) > 0) {
+            if (!admitsExpiryTimes && !rows.isOperationSlow() && expiryTimesIn(keys.ownChanges()) > 0) {
                 keys.rollBack();
                 isWriterWaiting = true;
                 return null;

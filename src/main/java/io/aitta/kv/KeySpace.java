@@ -606,7 +606,7 @@ public final class KeySpace {
 
     /** The exception that aborts the operation because a script has used up its time. */
     public RuntimeException timeLimitExceeded() {
-        return rows.timeLimit().exceeded();
+        return rows.timeLimitExceeded();
     }
 
     public void countScriptTime(long nanos) {

@@ -100,8 +100,8 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         view = batch.over(base);
     }
 
-    TimeLimit timeLimit() {
-        return timeLimit;
+    RuntimeException timeLimitExceeded() {
+        return timeLimit.exceeded(earnedNanos);
     }
 
     /** The limit for the changes of the current operation. */
@@ -201,7 +201,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         busyNanos += Math.min(now - checkedNanos, MAX_STEP_NANOS);
         checkedNanos = now;
         if (nanosLeft() < 0) {
-            throw timeLimit.exceeded();
+            throw timeLimitExceeded();
         }
     }
 

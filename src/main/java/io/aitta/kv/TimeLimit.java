@@ -26,11 +26,13 @@ public record TimeLimit(long nanos, LongSupplier clock) {
         return nanos / ROWS_PER_LIMIT * Math.min(rows, (MAX_SCRIPT_FACTOR - 1L) * ROWS_PER_LIMIT);
     }
 
-    /** Aborts an operation that has exceeded this limit. */
-    RuntimeException exceeded() {
+    /** Aborts an operation that has exceeded this limit, and the extra time that its scripts have earned. */
+    RuntimeException exceeded(long earnedNanos) {
+        long earnedMillis = earnedNanos / 1_000_000;
+        String earned = earnedMillis == 0 ? "" : " and the " + earnedMillis + " ms that its changes had earned";
         return new MeteredRows.LimitExceeded(
                 ErrorReason.REQUEST_TOO_SLOW,
                 "the request exceeded the time limit of " + nanos / 1_000_000
-                        + " ms, and had no effect; split it, or raise aitta.limits.execution-time");
+                        + " ms" + earned + ", and had no effect; split it, or raise aitta.limits.execution-time");
     }
 }

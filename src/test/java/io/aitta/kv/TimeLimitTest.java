@@ -47,7 +47,7 @@ class TimeLimitTest {
     void theTimeThatAScriptCanEarnIsLimited() {
         redis.state.tickNanos = 100_000;
         assertThat(eval("for i = 1, 200000 do redis.call('set', i, i) redis.call('exists', 'a', 'b', 'c', 'd') end"))
-                .contains(TOO_SLOW);
+                .contains(TOO_SLOW + " and the 55000 ms that its changes had earned");
     }
 
     /** If the script were left for the next entry, its deadline could have passed by then. */

@@ -164,6 +164,10 @@ final class QuickstartCommand extends CliCommand {
         command.addAll(List.of(
                 "-XX:+UseSerialGC",
                 "-XX:+ExitOnOutOfMemoryError",
+                // As in the launcher: with less inlining, C2 warms a node up sooner.
+                "-XX:MaxInlineLevel=6",
+                "-XX:FreqInlineSize=120",
+                "-XX:InlineSmallCode=1000",
                 // If the common pool has only one thread, CompletableFuture starts a new thread for every asynchronous
                 // stage.
                 "-Djava.util.concurrent.ForkJoinPool.common.parallelism=4"));

@@ -32,7 +32,7 @@ public record TimeLimit(long nanos, LongSupplier clock) {
         String earned = earnedMillis == 0 ? "" : " and the " + earnedMillis + " ms that its changes had earned";
         return new MeteredRows.LimitExceeded(
                 ErrorReason.REQUEST_TOO_SLOW,
-                "the request exceeded the time limit of " + nanos / 1_000_000
-                        + " ms" + earned + ", and had no effect; split it, or raise aitta.limits.execution-time");
+                "the request exceeded the time limit of " + nanos / 1_000_000 + " ms" + earned
+                        + ", and had no effect; split it, or raise aitta.limits.execution-time");
     }
 }

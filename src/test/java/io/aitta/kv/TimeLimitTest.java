@@ -68,11 +68,6 @@ class TimeLimitTest {
     private static byte[] script(String source) {
         var request = Commands.request(Commands.script(source)).toBuilder();
         request.getTableBuilder().setMaxRequestBytes(SizeLimits.DEFAULT_REQUEST);
-        return redis.state
-                .apply(1, Commands.write(request.build()))
-                .get(0)
-                .getRejected()
-                .getMessage();
         return Commands.write(request.build());
     }
 

@@ -128,10 +128,10 @@ final class RocksRows implements RowReader {
             // Only the seek is timed, because the timers make each step of an iterator half as slow again.
             var seek = FileReadTimer.start(engine);
             try {
-            return engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, row -> {
-                seek.stop();
-                return visitor.test(key(row, buffer), value(row, buffer));
-            });
+                return engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, row -> {
+                    seek.stop();
+                    return visitor.test(key(row, buffer), value(row, buffer));
+                });
             } finally {
                 seek.stop();
             }

@@ -10,9 +10,9 @@ import java.util.function.Supplier;
  * Decides whether a read that misses the block cache may wait for its file. The operating system's page cache serves such
  * a read in microseconds, which costs less than handing it to another thread. A cloud volume takes a millisecond.
  *
- * <p>The store times a sample of its reads from files ({@link FileReadTimer}), and keeps a score. The disk counts as slow while more than about a
- * fifth of them are slow. Below that share, waiting for a few costs less than setting all of them aside. So a thread that
- * loses its core during a read has little effect. Thread-safe.
+ * <p>The store times a sample of its reads from files ({@link FileReadTimer}), and keeps a score. The disk counts as slow
+ * while more than about a fifth of these reads are slow. Below that share, waiting for the slow reads costs less than setting
+ * every miss aside. So a thread that loses its core during a read has little effect. Thread-safe.
  */
 public final class DiskLatency {
     /** A block from the page cache takes 10 to 50 microseconds, and one from a local SSD more than 100. */
@@ -95,8 +95,8 @@ public final class DiskLatency {
     }
 
     /**
-     * Records an operation on RocksDB. It writes nothing while the score is at a bound, so that readers do not contend. A
-     * lost update does no harm.
+     * Records an operation on RocksDB. The score is not written while it is at a bound, so that readers do not contend.
+     * A lost update does no harm.
      *
      * @param nanos how long the operation has waited for files
      * @param blocks how many blocks it has read from them; 0 if memory has served it

@@ -152,14 +152,11 @@ final class RocksRows implements RowReader {
         Engine.Visitor whileSmall = row ->
                 row.value(buffer) <= RowCache.MAX_CLEAN_ROW_BYTES && visitor.test(key(row, buffer), value(row, buffer));
         return engine.guard().inside("read rows ahead", () -> {
-            try (var cheap = new ReadOptions(options)) {
-                cheap.setReadTier(ReadTier.BLOCK_CACHE_TIER).setMaxSkippableInternalKeys(MAX_PEEK_SKIPS);
-                return engine.visit(cheap, from, to, reverse, whileSmall);
-            } catch (RocksDBException e) {
-                if (e.getStatus() != null && e.getStatus().getCode() == Status.Code.Incomplete) {
-                    return true;
-                }
-                throw e;
+            try {
+                return fromCaches(cached -> engine.visit(
+                        cached.setMaxSkippableInternalKeys(MAX_PEEK_SKIPS), from, to, reverse, whileSmall));
+            } catch (NotCached stoppedEarly) {
+                return true;
             }
         });
     }

@@ -9,31 +9,38 @@ import org.rocksdb.PerfLevel;
  * would not tell: with cold CPU caches, a get takes 300 microseconds of which the page cache's part is 40.
  *
  * <p>RocksDB's timers make a get a quarter slower, so only a sample of the operations is timed. The timers belong to a
- * thread, so one thread must start and stop an instance, inside the {@link CloseGuard}.
+ * thread, so one thread must start and stop an instance, inside the {@link CloseGuard}. A sample leaves the thread's counters
+ * and their level as other users of them expect: it resets nothing.
  */
 final class FileReadTimer {
     private static final int OPERATIONS_PER_SAMPLE = 16;
 
-    private static final FileReadTimer NOT_SAMPLED = new FileReadTimer(null, null);
+    private static final FileReadTimer NOT_SAMPLED = new FileReadTimer(null);
 
     private final Engine engine;
 
     /** RocksDB's counters of this thread, which need no closing. Null unless the timer is running. */
     private PerfContext counters;
 
-    private FileReadTimer(Engine engine, PerfContext counters) {
+    private PerfLevel levelAtStart;
+    private long nanosAtStart;
+    private long blocksAtStart;
+
+    private FileReadTimer(Engine engine) {
         this.engine = engine;
-        this.counters = counters;
     }
 
     static FileReadTimer start(Engine engine) {
         if (ThreadLocalRandom.current().nextInt(OPERATIONS_PER_SAMPLE) != 0) {
             return NOT_SAMPLED;
         }
-        var counters = engine.db().getPerfContext();
-        counters.reset();
+        var timer = new FileReadTimer(engine);
+        timer.counters = engine.db().getPerfContext();
+        timer.levelAtStart = engine.db().getPerfLevel();
+        timer.nanosAtStart = timer.counters.getBlockReadTime();
+        timer.blocksAtStart = timer.counters.getBlockReadCount();
         engine.db().setPerfLevel(PerfLevel.ENABLE_TIME_EXCEPT_FOR_MUTEX);
-        return new FileReadTimer(engine, counters);
+        return timer;
     }
 
     /** Whether the operation is in the sample, and the timer has not been stopped. */
@@ -44,8 +51,8 @@ final class FileReadTimer {
     /** Only the first call has an effect. */
     void stop() {
         if (counters != null) {
-            engine.db().setPerfLevel(PerfLevel.DISABLE);
-            engine.latency().record(counters.getBlockReadTime(), counters.getBlockReadCount());
+            engine.db().setPerfLevel(levelAtStart);
+            engine.latency().record(counters.getBlockReadTime() - nanosAtStart, counters.getBlockReadCount() - blocksAtStart);
             counters = null;
         }
     }

@@ -8,6 +8,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.kv.RowLayout;
 import io.aitta.kv.Selection;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.Operation;
@@ -103,6 +104,17 @@ class ReadCostTest {
             view.scan(Selection.of(KeySpan.ofPrefix(utf8("x{a}"))), null, key -> true, 10, 1000, true, 1);
         }
         assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isOne();
+    }
+
+    /** The store times one read in 16 with the same counters. If that reset or disabled them, the other tests would be void. */
+    @Test
+    void everySeekIsCountedAlthoughSomeAreTimed() {
+        byte[] from = RowLayout.start(0, RowLayout.EXPIRY);
+        byte[] to = RowLayout.end(0, RowLayout.EXPIRY);
+        for (int i = 0; i < 500; i++) {
+            replica.rows().visit(from, to, (key, row) -> true);
+        }
+        assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isEqualTo(500);
     }
 
     @Test

@@ -79,6 +79,7 @@
             <include>io/aitta/common/Backoff.*</include>
             <include>io/aitta/common/KeyHash.*</include>
             <include>io/aitta/common/Slot*</include>
+            <include>io/aitta/common/Zones.*</include>
             <include>io/aitta/proto/**</include>
           </includes>
           <compilerArgs>
@@ -121,6 +122,7 @@
                 <include>io/aitta/common/Backoff.*</include>
                 <include>io/aitta/common/KeyHash.*</include>
                 <include>io/aitta/common/Slot*</include>
+                <include>io/aitta/common/Zones.*</include>
                 <include>io/aitta/proto/**</include>
                 <include>aitta/v1/*.proto</include>
               </includes>

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.common.Zones;
 import io.aitta.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess.Response;
 import io.aitta.partition.replica.PartitionAccess.Write;
@@ -42,12 +43,14 @@ public final class RoutingTable {
     private final Topology topology;
     private final Map<String, TableRoutes> tables = new HashMap<>();
     private final Set<String> unreachable;
+    private final Map<String, String> zones = new HashMap<>();
 
     public RoutingTable(Topology topology) {
         this.topology = topology;
         this.unreachable = unreachable(topology);
         Map<String, String> endpoints = new HashMap<>();
         topology.getNodesList().forEach(node -> endpoints.put(node.getId(), node.getGrpcEndpoint()));
+        topology.getNodesList().forEach(node -> zones.put(node.getId(), node.getZone()));
         int cluster = clusterHash(topology);
         Map<String, Map<Integer, SlotRange>> slots = new HashMap<>();
         for (var partition : topology.getPartitionsList()) {
@@ -115,8 +118,20 @@ public final class RoutingTable {
 
     private static long count(Topology topology, NodeState state) {
         return topology.getNodesList().stream()
-                .filter(node -> node.getState() == state)
+                .filter(node -> node.getState() == state && !node.getDistant())
                 .count();
+    }
+
+    /** Whether a node is in the zones of a table's voters. True if the table names none, or does not exist. */
+    public boolean isInVoterZones(String node, String table) {
+        return !hasTable(table)
+                || Zones.allow(tables.get(table).table.getVoterZonesList(), zones.getOrDefault(node, ""));
+    }
+
+    /** Whether two nodes are both in the zones of a table's voters, or else in one region. */
+    public boolean areNear(String node, String other, String table) {
+        return isInVoterZones(node, table) && isInVoterZones(other, table)
+                || Zones.distance(zones.getOrDefault(node, ""), zones.getOrDefault(other, "")) < 2;
     }
 
     /** Whether clients may be sent to a node. */

@@ -216,7 +216,8 @@ public final class AittaClient implements AutoCloseable {
 
         /**
          * Sets the client's zone, using the name configured on the nodes. Reads that any replica may serve prefer this
-         * zone.
+         * zone, and then its region: the zones whose names are the same up to the first dot. Learners serve only the clients
+         * of their region.
          */
         public Builder zone(String zone) {
             this.zone = zone;

@@ -3,6 +3,7 @@ package io.aitta.client;
 import io.aitta.client.AddressChoice.Addresses;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.common.Zones;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Partition;
@@ -58,7 +59,10 @@ final class Router {
          * zone, all are here.
          */
         final Endpoint[][] near;
-        /** The same for replicas in other zones. */
+        /** The same for replicas in the other zones of the client's region. */
+        final Endpoint[][] inRegion;
+
+        /** The same for replicas in other regions. */
         final Endpoint[][] far;
         /** The partition from which each was split, if any. */
         final Map<Integer, Integer> parents = new HashMap<>();
@@ -69,6 +73,7 @@ final class Router {
             this.defaultConsistency = defaultConsistency;
             this.primaries = new AtomicReferenceArray<>(partitions);
             this.near = new Endpoint[partitions][0];
+            this.inRegion = new Endpoint[partitions][0];
             this.far = new Endpoint[partitions][0];
         }
     }
@@ -254,11 +259,11 @@ final class Router {
 
     /** An isolated node reports all others as unreachable. Trusting it would keep the client away from the majority. */
     private static boolean isFromMinority(Topology topology) {
-        long unreachable =
-                topology.getNodesList().stream().filter(Router::isUnreachable).count();
+        var counted =
+                topology.getNodesList().stream().filter(node -> !node.getDistant()).toList();
+        long unreachable = counted.stream().filter(Router::isUnreachable).count();
         return unreachable > 0
-                && unreachable
-                        >= topology.getNodesList().stream().filter(Router::isUp).count();
+                && unreachable >= counted.stream().filter(Router::isUp).count();
     }
 
     private static Map<String, TableView> tables(Topology topology) {
@@ -288,9 +293,9 @@ final class Router {
         return node.getState() == NodeState.NODE_STATE_UP || node.getState() == NodeState.NODE_STATE_DRAINING;
     }
 
-    /** A learner serves clients in its own zone. During a migration it may not have its data yet. */
+    /** A learner serves clients in its own region. During a migration it may not have its data yet. */
     private boolean servesReads(Partition partition, Node learner) {
-        return partition.getMigration() == 0 && !zone.isEmpty() && zone.equals(learner.getZone());
+        return partition.getMigration() == 0 && !zone.isEmpty() && Zones.distance(zone, learner.getZone()) < 2;
     }
 
     private void place(TableView table, Partition partition, Map<String, Node> nodes, Map<String, Endpoint> endpoints) {
@@ -299,6 +304,7 @@ final class Router {
             table.parents.put(number, partition.getParent());
         }
         var near = new ArrayList<Endpoint>();
+        var inRegion = new ArrayList<Endpoint>();
         var far = new ArrayList<Endpoint>();
         for (Replica replica : partition.getReplicasList()) {
             Node node = nodes.get(replica.getNode());
@@ -310,10 +316,12 @@ final class Router {
                 table.primaries.set(number, endpoint);
             }
             if (isUp(node)) {
-                (zone.isEmpty() || zone.equals(node.getZone()) ? near : far).add(endpoint);
+                int distance = zone.isEmpty() ? 0 : Zones.distance(zone, node.getZone());
+                (distance == 0 ? near : distance == 1 ? inRegion : far).add(endpoint);
             }
         }
         table.near[number] = near.toArray(Endpoint[]::new);
+        table.inRegion[number] = inRegion.toArray(Endpoint[]::new);
         table.far[number] = far.toArray(Endpoint[]::new);
     }
 
@@ -329,6 +337,7 @@ final class Router {
 
     private Endpoint nearest(TableView table, int partition, Set<Endpoint> tried, long now) {
         Endpoint found = fastest(table.near[partition], tried, now);
+        found = found != null ? found : fastest(table.inRegion[partition], tried, now);
         return found != null ? found : fastest(table.far[partition], tried, now);
     }
 

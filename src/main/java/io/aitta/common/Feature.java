@@ -35,6 +35,8 @@ public enum Feature {
     BACKUP_SEGMENTS(2),
     /** {@code RedisQuery} in broadcasts, by which CLIENT LIST, PUBSUB CHANNELS, WAIT and others cover all nodes. */
     REDIS_QUERIES(2),
+    /** The zones of voters and primaries, moves that promote a learner or demote a voter, and the failover to a region. */
+    REGIONS(2),
     /** A scan may begin at a random key of a bucket, by which RANDOMKEY reaches every key of a large table. */
     RANDOM_SEEK(2),
     /** A script's KEYS or SCAN in a sharded table is rejected if its pattern can match keys of other slots. */

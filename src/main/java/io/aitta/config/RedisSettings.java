@@ -11,15 +11,22 @@ import java.util.OptionalInt;
  * @param externalListener a second port, whose clients are told the external addresses while those of {@code port} are
  *     told the internal ones; absent: all clients are told the external addresses
  * @param estimateDbsize whether DBSIZE replies with an estimate for a large table, instead of counting its keys
+ * @param followerReads whether a connection begins as after READONLY while this node is outside the cluster's voter zones
  */
 public record RedisSettings(
-        boolean enabled, int port, int connections, OptionalInt externalListener, boolean estimateDbsize) {
+        boolean enabled,
+        int port,
+        int connections,
+        OptionalInt externalListener,
+        boolean estimateDbsize,
+        boolean followerReads) {
     static RedisSettings read(ConfigSection section) {
         return new RedisSettings(
                 section.flag("enabled"),
                 section.integer("port", 0, 65_535),
                 section.integer("connections", 1, 1_000_000),
                 section.portUnless("off", "external-listener"),
-                section.flag("estimate-dbsize"));
+                section.flag("estimate-dbsize"),
+                section.flag("follower-reads"));
     }
 }

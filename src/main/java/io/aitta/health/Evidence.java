@@ -1,5 +1,6 @@
 package io.aitta.health;
 
+import com.google.common.collect.Sets;
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth.Member;
 import io.aitta.health.ClusterHealth.NodeState;
@@ -119,11 +120,13 @@ final class Evidence {
      * Whether this node was removed and must rejoin. A peer's claim alone is not enough, because the peer may be the
      * one that was removed. The peer's side must also be the larger one, or this side must be a minority that has not
      * removed the peer. A node that can reach a majority therefore never has to rejoin.
+     *
+     * @param distant the nodes that do not count for a majority
      */
-    Optional<Fault> removal() {
+    Optional<Fault> removal(Set<NodeId> distant) {
         return peers.entrySet().stream()
                 .filter(peer -> peer.getValue().heartbeat().excludesYou())
-                .filter(peer -> outranksThisSide(peer.getKey(), peer.getValue().heartbeat()))
+                .filter(peer -> outranksThisSide(peer.getKey(), peer.getValue().heartbeat(), distant))
                 .findAny()
                 .map(peer -> new Fault(
                         Kind.REMOVED,
@@ -132,8 +135,10 @@ final class Evidence {
                                 + " as soon as its partitions can do without it"));
     }
 
-    private boolean outranksThisSide(NodeId node, Heartbeat heartbeat) {
-        if (!excludes(node) && 2 * reachable.size() <= members.size()) {
+    private boolean outranksThisSide(NodeId node, Heartbeat heartbeat, Set<NodeId> distant) {
+        if (!excludes(node)
+                && 2 * Sets.difference(reachable, distant).size()
+                        <= Sets.difference(members.keySet(), distant).size()) {
             // This side cannot remove the peer, so the peer would never be told to rejoin.
             return true;
         }

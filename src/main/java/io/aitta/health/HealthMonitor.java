@@ -94,6 +94,8 @@ public final class HealthMonitor implements ClusterHealth {
 
     private volatile View view;
 
+    private volatile Set<NodeId> distant = Set.of();
+
     /**
      * @param process see {@link Member#process}
      * @param reconnect reopens Pekko's connections to an actor system's address; must not block
@@ -235,6 +237,11 @@ public final class HealthMonitor implements ClusterHealth {
         }
     }
 
+    /** Sets the nodes that do not count for a majority, because they are in another region than the voters. */
+    public void setDistant(Set<NodeId> nodes) {
+        distant = Set.copyOf(nodes);
+    }
+
     /** Reports a fault of this node that lasts until it restarts, or is withdrawn. A later report replaces it. */
     public synchronized void report(Fault fault) {
 
@@ -271,7 +278,7 @@ public final class HealthMonitor implements ClusterHealth {
         var evidence = new Evidence(self, process, members, peers);
         expireJustLost(now);
         var suspected = new HashMap<>(evidence.isolated(justLost.keySet()));
-        evidence.removal().ifPresent(removal -> suspected.put(self, removal));
+        evidence.removal(distant).ifPresent(removal -> suspected.put(self, removal));
         isReviewDue = !suspected.isEmpty();
         networkFaults = lasting(suspected, now);
         update(members, evidence, now);

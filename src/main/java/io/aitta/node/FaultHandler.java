@@ -12,7 +12,8 @@ import java.util.function.Consumer;
 /**
  * Reacts to this node's {@link Fault}. The node transfers its own primaries, because the orchestrator may be unable to.
  * It restarts only in two cases, both because Pekko has no other way: to rejoin the cluster after it was removed, and
- * to move the orchestrator, which always runs on the oldest member. Not thread-safe.
+ * to move the orchestrator, which always runs on the oldest member: away from a fault, or into the cluster's voter
+ * zones. Not thread-safe.
  */
 final class FaultHandler {
     static final Duration TICK = Duration.ofMillis(250);
@@ -40,11 +41,16 @@ final class FaultHandler {
     /**
      * @param transferPrimaries asks the node's primaries to transfer their role to healthy voters
      * @param isIndispensable whether a partition would lose its majority without this node
+     * @param isOutsideVoterZones whether the orchestrator, if it ran on this node, should now move to another region
      * @param rejoin restarts a node that is not a member any more
      * @param restart leaves the cluster and restarts; gets the reason
      */
     record Actions(
-            Runnable transferPrimaries, BooleanSupplier isIndispensable, Runnable rejoin, Consumer<String> restart) {}
+            Runnable transferPrimaries,
+            BooleanSupplier isIndispensable,
+            BooleanSupplier isOutsideVoterZones,
+            Runnable rejoin,
+            Consumer<String> restart) {}
 
     private final NodeId self;
     private final ClusterHealth health;
@@ -55,6 +61,7 @@ final class FaultHandler {
     private Duration lasted = Duration.ZERO;
 
     private Duration stranded = Duration.ZERO;
+    private Duration misplaced = Duration.ZERO;
     private boolean isRestarting;
 
     FaultHandler(NodeId self, ClusterHealth health, Actions actions) {
@@ -72,6 +79,15 @@ final class FaultHandler {
         if (stranded.compareTo(STRANDED_AFTER) >= 0 && !isRestarting) {
             isRestarting = true;
             actions.rejoin().run();
+        }
+        misplaced = health.oldest().equals(Optional.of(self))
+                        && actions.isOutsideVoterZones().getAsBoolean()
+                        && canResign()
+                ? misplaced.plus(TICK)
+                : Duration.ZERO;
+        if (misplaced.compareTo(RESIGN_AFTER) >= 0 && !isRestarting) {
+            isRestarting = true;
+            actions.restart().accept("the orchestrator must move to a node in the zones of the cluster's voters");
         }
         if (fault.isEmpty() || isRestarting) {
             return;
@@ -112,10 +128,12 @@ final class FaultHandler {
                     // A corrupt node restarts only once it can be rebuilt, because it might not come back up otherwise.
                     case CORRUPT, REMOVED -> false;
                 };
+        return isDue && health.oldest().equals(Optional.of(self)) && canResign();
+    }
+
+    private boolean canResign() {
         // Pekko lets a member leave only while all are reachable.
-        return isDue
-                && health.oldest().equals(Optional.of(self))
-                && health.members().stream().allMatch(member -> member.state() == NodeState.UP)
+        return health.members().stream().allMatch(member -> member.state() == NodeState.UP)
                 && health.members().stream().anyMatch(this::canTakeOver)
                 && !actions.isIndispensable().getAsBoolean();
     }

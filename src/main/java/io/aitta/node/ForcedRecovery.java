@@ -11,8 +11,8 @@ import io.aitta.config.DurableFile;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.config.Settings;
 import io.aitta.orchestrator.ClusterFile;
-import io.aitta.partition.replica.StoppedReplicas;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.rules.ForcedTopology;
@@ -26,7 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,7 +39,8 @@ import org.slf4j.LoggerFactory;
  *
  * Writing the topology is the decision: after a crash, the next start completes the rest, with or without the option.
  * The orchestrator then fills the empty {@code _meta}, and recovers the partitions as for {@code aitta partition recover}.
- * The new cluster has another id, which fences the nodes of the old one.
+ * The new cluster has another id, which fences the nodes of the old one. A failover to another region ends in the same
+ * way: each of its survivors starts with a forced topology, and completes the rest here.
  *
  * <p>The option acts once. After that, after a rejection, and on an empty directory, a marker file disables it until the node has been started
  * without it.
@@ -89,6 +89,7 @@ final class ForcedRecovery {
      * @throws ResourceUnavailableException if it is, but the directory cannot be used for that
      */
     boolean isDue(NodeStorage storage) {
+        file.installSuccessor();
         var known = file.knownCluster().map(KnownCluster::clusterId);
         var last = file.cachedTopology();
         if (known.isPresent()
@@ -145,18 +146,16 @@ final class ForcedRecovery {
         requireUsable(cached, storage);
         Topology last = cached.orElseThrow();
         var ends = storage.stoppedReplicas().ends(id -> initialSlotsOf(id, last));
-        var slots = new TreeMap<PartitionId, SlotRange>();
-        ends.forEach((id, end) -> slots.put(id, end.slots()));
         ForcedTopology forced;
         try {
             forced = ForcedTopology.of(
-                    new ForcedTopology.Survivor(self, last, slots, contacts),
+                    new ForcedTopology.Survivors(last, Map.of(self, ends), contacts),
                     UUID.randomUUID().toString(),
                     System.currentTimeMillis());
         } catch (IllegalArgumentException contradiction) {
             throw unusable(contradiction.getMessage());
         }
-        List<String> report = report(last, forced, ends);
+        List<String> report = report(last, forced);
         write(directory.path().resolve(REPORT), String.join("\n", report) + "\n");
         file.cacheTopology(forced.topology());
         report.forEach(LOG::warn);
@@ -183,7 +182,7 @@ final class ForcedRecovery {
         file.replaceCluster(KnownCluster.of(forced));
     }
 
-    private List<String> report(Topology last, ForcedTopology forced, Map<PartitionId, StoppedReplicas.End> ends) {
+    private List<String> report(Topology last, ForcedTopology forced) {
         var lines = new ArrayList<String>();
         lines.add("Node " + self + " has forced the new cluster "
                 + forced.topology().clusterId() + " from epoch "
@@ -193,7 +192,7 @@ final class ForcedRecovery {
         for (PartitionInfo partition : forced.topology().partitions()) {
             PartitionId id = partition.id();
             if (!id.equals(PartitionId.META)) {
-                var end = Optional.ofNullable(forced.sources().get(id)).map(ends::get);
+                var end = Optional.ofNullable(forced.sources().get(id)).map(ForcedTopology.Source::end);
                 lines.add(id.table() + "/" + id.partition() + " (slots "
                         + partition.slots().first() + " to "
                         + partition.slots().last() + "): "
@@ -205,7 +204,7 @@ final class ForcedRecovery {
         return lines;
     }
 
-    private static String kept(StoppedReplicas.End end) {
+    private static String kept(ReplicaEnd end) {
         return "kept up to log index " + end.lastIndex()
                 + (end.lastMillis() == 0
                         ? ", without any write"

@@ -20,7 +20,8 @@ import org.slf4j.LoggerFactory;
  * How a {@link Node} stops, and why. A shutdown transfers the primaries, closes the ports and leaves the cluster; in this order no
  * request needs to fail. {@link #close} then releases the resources.
  *
- * <p>Any thread may call {@link #leave}, {@link #isStopping} and {@link #awaitEnd}. The rest is for the thread that starts the node.
+ * <p>Any thread may call {@link #leave}, {@link #expect}, {@link #shutDown}, {@link #isStopping} and {@link #awaitEnd}.
+ * The rest is for the thread that starts the node.
  */
 final class Lifecycle implements AutoCloseable {
     /** Why the node has stopped. */
@@ -100,7 +101,16 @@ final class Lifecycle implements AutoCloseable {
 
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
     void leave(End how) {
+        expect(how);
+        shutDown();
+    }
+
+    /** Sets the reason for a shutdown that Pekko or {@link #shutDown} is about to initiate. */
+    void expect(End how) {
         state.set(new State.Leaving(how));
+    }
+
+    void shutDown() {
         CoordinatedShutdown.get(system).runAll(CoordinatedShutdown.unknownReason());
     }
 

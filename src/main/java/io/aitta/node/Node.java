@@ -49,12 +49,14 @@ import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.ClusterFile;
 import io.aitta.orchestrator.ClusterJoiner;
 import io.aitta.orchestrator.Downing;
+import io.aitta.orchestrator.FailoverAgent;
 import io.aitta.orchestrator.IncomingCalls;
 import io.aitta.orchestrator.Inviter;
 import io.aitta.orchestrator.Orchestrator;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorSettings;
 import io.aitta.orchestrator.PortProbe;
+import io.aitta.orchestrator.RegionFailover;
 import io.aitta.orchestrator.RememberedAddresses;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgent;
@@ -75,6 +77,7 @@ import io.aitta.partition.replica.ReplicaHost;
 import io.aitta.partition.replica.ReplicaSettings;
 import io.aitta.partition.replica.RequestTransport;
 import io.aitta.partition.replica.RetentionSettings;
+import io.aitta.partition.replica.RunningReplicas;
 import io.aitta.partition.replica.ScanSettings;
 import io.aitta.partition.replica.SnapshotLimits;
 import io.aitta.partition.replica.SnapshotServer;
@@ -93,6 +96,8 @@ import io.aitta.security.Security;
 import io.aitta.storage.journal.Journal;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Regions;
+import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.rules.RejoinRules;
 import java.io.IOException;
@@ -194,6 +199,9 @@ final class Node implements AutoCloseable {
     private static final String SOURCE_HOST = "pekko.remote.artery.advanced.tcp.outbound-client-hostname";
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
 
+    /** Between the steps of the restart for a failover. */
+    private static final Duration FAILOVER_PAUSE = Duration.ofSeconds(1);
+
     private final Settings settings;
     private final NodeId self;
     private final DataDirectory directory;
@@ -281,7 +289,9 @@ final class Node implements AutoCloseable {
         var disk = monitorDisk(sections.health(), reserveBytes, storage, context, retentionBudget);
         var services = startReplicas(sections, storage, context, disk, retentionBudget, routing, security);
         measureHeap(sections.replica(), storage, cluster.peers(), routing.pubSub(), services.admission());
-        var servers = openPorts(security, routing, services);
+        var failover = new RegionFailover(
+                view::current, routing.calls(), cluster.addresses().forgotten());
+        var servers = openPorts(security, routing, services, failover);
         ports = new Ports(
                 servers.grpc().address().getPort(),
                 cluster.port(),
@@ -292,7 +302,7 @@ final class Node implements AutoCloseable {
                         .mapToInt(InetSocketAddress::getPort)
                         .findAny());
         registerProbes(sections.health(), storage.journal(), disk);
-        joinCluster(cluster, forcing);
+        joinCluster(cluster, forcing, startFailoverAgent(cluster.file(), storage));
         startOrchestrator(sections.orchestrator(), cluster.file(), routing.router(), services.host());
         handleFaults(sections.health());
         registerMeters(sections.metrics(), storage, routing.messages(), services, servers.redis(), security);
@@ -330,6 +340,7 @@ final class Node implements AutoCloseable {
                 (Integer) Cluster.get(system).selfMember().address().port().get();
         var addresses = RememberedAddresses.load(self, settings.node(), clusterPort, view.current(), clusterFile);
         monitor = monitorHealth(healthSettings, storage.journalDisk());
+        opened(view.subscribe(topology -> monitor.setDistant(new Regions(topology).distantNodes())));
         listenForCalls(clusterFile, peers, addresses, probe);
         placements = new TopologyPlacements(
                 view::current,
@@ -518,7 +529,7 @@ final class Node implements AutoCloseable {
     }
 
     /** Opens the gRPC, Redis and HTTP ports. */
-    private Servers openPorts(Security security, RoutingParts parts, ReplicaServices services) {
+    private Servers openPorts(Security security, RoutingParts parts, ReplicaServices services, RegionFailover failover) {
         opened(view.subscribe(topology -> {
             if (topology.epoch().value() > 0) {
                 security.replaceUsers(topology.users());
@@ -539,7 +550,7 @@ final class Node implements AutoCloseable {
                         router,
                         settings.limits(),
                         OrchestratorSettings.splits(settings.config()))
-                .create(orchestrator);
+                .create(orchestrator, failover);
         var scripts = new ScriptRegistry(router);
         var keyBrowser = new KeyBrowser(router, scripts, routing, settings.limits());
         var settingsReport = new SettingsReport(settings.config());
@@ -638,8 +649,33 @@ final class Node implements AutoCloseable {
                 .map(registered -> "the node has not registered its release " + Release.CURRENT.name() + " yet");
     }
 
+    private FailoverAgent startFailoverAgent(ClusterFile file, NodeStorage storage) {
+        var agent = new FailoverAgent(
+                self,
+                directory.identity().incarnation(),
+                view::current,
+                file,
+                new RunningReplicas(replicas, storage.store()),
+                () -> afterFailoverPause(this::restartForFailover));
+        spawn(agent.behavior(), FailoverAgent.NAME);
+        return agent;
+    }
+
+    /** A member cannot leave while others are unreachable, and would wait for several timeouts. So it downs itself first. */
+    private void restartForFailover() {
+        lifecycle.expect(new End.Restart("a failover has replaced its cluster"));
+        var cluster = Cluster.get(system);
+        cluster.manager().tell(new Down(cluster.selfMember().address()));
+        afterFailoverPause(lifecycle::shutDown);
+    }
+
+    private void afterFailoverPause(Runnable step) {
+        system.scheduler().scheduleOnce(FAILOVER_PAUSE, step, system.executionContext());
+    }
+
     /** @param forcing present if the node is to force a new cluster */
-    private void joinCluster(ClusterParts cluster, Optional<ForcedRecovery> forcing) {
+    private void joinCluster(ClusterParts cluster, Optional<ForcedRecovery> forcing, FailoverAgent failover) {
+        boolean waitsForOtherRegions = settings.section("aitta.node").flag("wait-for-other-regions");
         var listener = new ClusterJoiner.Listener() {
             @Override
             public void waits(String why) {
@@ -681,6 +717,11 @@ final class Node implements AutoCloseable {
             }
 
             @Override
+            public boolean adopt(Topology successor) {
+                return failover.adopt(successor);
+            }
+
+            @Override
             public void mustForgetCluster() {
                 lifecycle.leave(new End.Restart(
                         "the cluster that it has waited for was replaced by a new one",
@@ -696,7 +737,8 @@ final class Node implements AutoCloseable {
                                 settings.node().waitForPeers(),
                                 cluster.probe(),
                                 incomingCalls,
-                                forcing.isPresent()),
+                                forcing.isPresent(),
+                                waitsForOtherRegions),
                         cluster.file().knownCluster(),
                         view,
                         this::isRemoved,
@@ -790,6 +832,7 @@ final class Node implements AutoCloseable {
                 new FaultHandler.Actions(
                         () -> PrimaryTransfer.toHealthyNodes(self, replicas, monitor),
                         () -> replicas.isIndispensable(self, monitor),
+                        this::shouldOrchestratorLeave,
                         () -> cluster.manager()
                                 .tell(new Down(cluster.selfMember().address())),
                         this::restart));
@@ -803,6 +846,13 @@ final class Node implements AutoCloseable {
                             }
                         },
                         system.executionContext());
+    }
+
+    /** Not during moves, which would have to wait for the next orchestrator. */
+    private boolean shouldOrchestratorLeave() {
+        var topology = view.current();
+        return topology.moves().inProgress().isEmpty()
+                && new Regions(topology).shouldOrchestratorLeave(self, monitor.up());
     }
 
     /** Registers the metrics that are derived from node state. The others are recorded at their call sites. */

@@ -54,6 +54,7 @@ final class SampledMeters {
     private final int mostPartitions;
     private final MultiGauge hasPrimary;
     private final MultiGauge lag;
+    private final MultiGauge learnerLag;
     private final MultiGauge expiryLag;
     private final MultiGauge tableBytes;
     private volatile StoreStatistics store = StoreStatistics.NONE;
@@ -72,6 +73,10 @@ final class SampledMeters {
                 .register(registry);
         lag = MultiGauge.builder("aitta.replication.lag.entries")
                 .description("Log entries that a replica lacks, as counted by its primary on this node")
+                .register(registry);
+        learnerLag = MultiGauge.builder("aitta.learner.lag.seconds")
+                .description("Age of the oldest committed entry that a learner has not acknowledged to its primary on"
+                        + " this node")
                 .register(registry);
         expiryLag = MultiGauge.builder("aitta.expiry.lag.seconds")
                 .description("How long the oldest expired key has waited for its removal by a primary on this node")
@@ -200,12 +205,13 @@ final class SampledMeters {
         var labelled = labelled();
         putHasPrimary(labelled);
         putExpiryLag(labelled);
+        boolean isLearnerLate = putLearnerLag(labelled) > 0;
         var led = sources.replicas.all().stream()
                 .filter(LocalReplica::isPrimary)
                 .map(LocalReplica::id)
                 .toList();
         sources.agents.reports(sources.self, led, TIMEOUT).thenAccept(reports -> {
-            boolean isSettled = putLag(labelled, reports) == 0 && reports.size() == led.size() && !isExpiryLate;
+            boolean isSettled = putLag(labelled, reports) == 0 && reports.size() == led.size() && !isExpiryLate && !isLearnerLate;
             settledChanges = isSettled ? changes : -1;
         });
     }
@@ -237,6 +243,18 @@ final class SampledMeters {
             worst.merge(labels(replica.id(), labelled), replica.expiryLagMillis() / 1e3, Math::max);
         }
         put(expiryLag, worst);
+    }
+
+    /** Returns the largest lag, in seconds. */
+    private double putLearnerLag(Set<PartitionId> labelled) {
+        var worst = new HashMap<Tags, Double>();
+        for (LocalReplica replica : sources.replicas.all()) {
+            replica.learnerLagMillis()
+                    .forEach((node, millis) -> worst.merge(
+                            labels(replica.id(), labelled).and("replica", node.value()), millis / 1e3, Math::max));
+        }
+        put(learnerLag, worst);
+        return worst.values().stream().reduce(0.0, Math::max);
     }
 
     /** Returns the largest lag. */

@@ -3,14 +3,17 @@ package io.aitta.node;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.common.Zones;
 import io.aitta.partition.replica.Placements;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -143,6 +146,19 @@ final class TopologyPlacements implements Placements {
         return now.partition(partition)
                 .map(info -> info.replicas().stream().map(ReplicaInfo::node).toList())
                 .orElse(List.of());
+    }
+
+    @Override
+    public List<NodeId> nearestHoldersOf(PartitionId partition, NodeId node) {
+        var now = topology.get();
+        String zone = now.node(node).map(NodeInfo::zone).orElse("");
+        var voters = now.partition(partition).map(PartitionInfo::voters).orElse(List.of());
+        // Among equally near nodes, a voter goes first: the learner of a move may have no data yet.
+        return holdersOf(partition).stream()
+                .sorted(Comparator.comparing((NodeId holder) -> Zones.distance(
+                                zone, now.node(holder).map(NodeInfo::zone).orElse("")))
+                        .thenComparing(holder -> !voters.contains(holder)))
+                .toList();
     }
 
     @Override

@@ -28,7 +28,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps what a node knows of its cluster across restarts, in files of the data directory: {@code cluster.bin},
- * {@code topology.bin} and, after a relocation, {@code old-addresses.bin}. Each has a CRC32C (4 bytes, big endian) and
+ * {@code topology.bin} and, after a relocation, {@code old-addresses.bin}; during a failover, also
+ * {@code successor.bin}. Each has a CRC32C (4 bytes, big endian) and
  * a record. Thread-safe; every method may block on the disk.
  */
 public final class ClusterFile {
@@ -38,12 +39,14 @@ public final class ClusterFile {
     private final Path clusterFile;
     private final Path topologyFile;
     private final Path oldAddressesFile;
+    private final Path successorFile;
 
     /** @param dataDir exists */
     public ClusterFile(Path dataDir) {
         clusterFile = dataDir.resolve("cluster.bin");
         topologyFile = dataDir.resolve("topology.bin");
         oldAddressesFile = dataDir.resolve("old-addresses.bin");
+        successorFile = dataDir.resolve("successor.bin");
     }
 
     /**
@@ -80,6 +83,27 @@ public final class ClusterFile {
     /** Moves the directory to the cluster that has replaced its own, and returns when that is durable. */
     public synchronized void replaceCluster(KnownCluster cluster) {
         replace(clusterFile, encode(cluster).toByteArray());
+    }
+
+    /**
+     * Stores the topology of the cluster to which the node moves at its next start, and returns when that is durable. It has
+     * a file of its own, because the running node may still cache topologies of the former cluster.
+     */
+    synchronized void storeSuccessor(Topology successor) {
+        replace(successorFile, TopologyCodec.encode(successor));
+    }
+
+    /** Makes a stored successor the cached topology. Call it before the node reads its cluster; it can be repeated. */
+    public synchronized void installSuccessor() {
+        read(successorFile).map(TopologyCodec::decode).ifPresent(successor -> {
+            cacheTopology(successor);
+            try {
+                Files.delete(successorFile);
+                DurableFile.syncDirectory(successorFile.getParent());
+            } catch (IOException e) {
+                throw new UncheckedIOException("cannot delete " + successorFile + ": " + e.getMessage(), e);
+            }
+        });
     }
 
     /** Deletes the cluster and the cached topology, and returns when that is durable. Only for a node without replicas. */

@@ -1,5 +1,7 @@
 package io.aitta.orchestrator;
 
+import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
 import io.aitta.config.CborMessage;
@@ -7,8 +9,11 @@ import io.aitta.health.ClusterMembers;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Regions;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.membership.DowningRule;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.SeedElection;
 import io.aitta.topology.membership.SeedElection.Announcement;
@@ -46,7 +51,11 @@ import org.slf4j.Logger;
  * <p>A node without data begins no cluster while an existing one calls it, and joins that one instead ({@link IncomingCalls}).
  *
  * <p>A node that is to force a new cluster first looks for its old one in the same way, and joins nothing. The members of a
- * forced cluster tell nodes of the former one that it was replaced.
+ * forced cluster tell nodes of the former one that it was replaced. A survivor of a failover that has missed its message gets
+ * the topology first, and moves to the new cluster.
+ *
+ * <p>A node of the cluster's voter zones does not begin the cluster while another region may have replaced it
+ * ({@link Regions#silentRegions}).
  */
 public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message> {
     public static final String NAME = "joiner";
@@ -83,6 +92,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             List<String> formerClusters)
             implements Message, CborMessage {}
 
+    /** @param topology encoded; of a cluster that has replaced the receiver's, and has a node with the receiver's id */
+    record Successor(ByteString topology) implements Message, CborMessage {}
+
     private enum Tick implements Message {
         INSTANCE
     }
@@ -97,6 +109,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
      * @param lastSeen further addresses to contact: {@link RememberedAddresses#contacts}
      * @param waitForPeers how long a minority waits for nodes that may be running
      * @param isToForce whether the node forces a new cluster if it finds no other node with data
+     * @param waitsForOtherRegions the setting {@code aitta.node.wait-for-other-regions}
      */
     public record Search(
             Collection<String> seeds,
@@ -104,7 +117,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             Duration waitForPeers,
             PortProbe probe,
             IncomingCalls calls,
-            boolean isToForce) {}
+            boolean isToForce,
+            boolean waitsForOtherRegions) {}
 
     /** Receives the progress of joining. Called on the joiner's thread. */
     public interface Listener {
@@ -131,8 +145,12 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
 
         /** This node has no data, and the cluster that it knows was replaced. It must restart without it. */
         void mustForgetCluster();
+
+        /** See {@link FailoverAgent#adopt}. */
+        boolean adopt(Topology successor);
     }
 
+    private final NodeId node;
     private final Cluster cluster;
     private final Address self;
     private final String remembered;
@@ -183,6 +201,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             BooleanSupplier isRemoved,
             Listener listener) {
         super(context);
+        this.node = node;
         this.timers = timers;
         this.search = search;
         this.view = view;
@@ -236,6 +255,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     public Receive<Message> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Greeting.class, this::onGreeting)
+                .onMessage(Successor.class, this::onSuccessor)
                 .onMessage(Probed.class, this::onProbed)
                 .onMessage(Tick.class, tick -> onTick())
                 .build();
@@ -251,8 +271,12 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         }
         boolean isOfFormerCluster = view.current().formerClusterIds().contains(announcement.cluster());
         election.receive(isOfFormerCluster || search.isToForce() ? announcement.withoutCluster() : announcement, now());
-        if (greeting.request()) {
-            tell(announcement.address(), false);
+        if (isOfFormerCluster && view.current().node(announcement.node()).isPresent() && mayHaveSurvivors()) {
+            // The receiver decides whether it is a survivor. If not, the greeting that follows stops it.
+            send(announcement.address(), new Successor(ByteString.copyFrom(TopologyCodec.encode(view.current()))));
+            }
+        if (greeting.request() || isOfFormerCluster) {
+            tell(announcement.address(), false, true);
         }
         if (!isOver && greeting.formerClusters().contains(clusterId())) {
             return onReplaced(announcement);
@@ -271,6 +295,29 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                     announcement.node(), address.substring(0, address.lastIndexOf(':')), greeting.replicationPort());
         }
         return onTick();
+    }
+
+    private Behavior<Message> onSuccessor(Successor successor) {
+        if (!isOver) {
+            isOver = listener.adopt(TopologyCodec.decode(successor.topology().toByteArray()));
+        }
+        return this;
+    }
+
+    /** Whether this cluster may have been made by a failover, so that a node of its topology may still be in the former one. */
+    private boolean mayHaveSurvivors() {
+        var topology = view.current();
+        return !topology.formerClusterIds().isEmpty() && Feature.REGIONS.isEnabledAt(topology.knownClusterVersion());
+    }
+
+    /** The addresses of this cluster's nodes at which a survivor may run that has missed the failover. */
+    private Set<String> survivorAddresses() {
+        return !mayHaveSurvivors()
+                ? Set.of()
+                : view.current().nodes().stream()
+                        .map(listed -> listed.message().getClusterEndpoint())
+                        .filter(search.lastSeen()::contains)
+                        .collect(Collectors.toSet());
     }
 
     /** Checked before joining, because as a member this node would serve requests, and could become the orchestrator. */
@@ -311,7 +358,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             election.probed(probed.address(), probed.result().port());
             if (probed.result().port() == SeedElection.Port.OPEN
                     && formerAddresses().contains(probed.address())) {
-                tell(probed.address(), false);
+                tell(probed.address(), survivorAddresses().contains(probed.address()));
             }
         }
         return this;
@@ -367,7 +414,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     }
 
     private void carryOut(Step step) {
-        var reasonNotToBegin = search.calls().reasonNotToBegin();
+        var reasonNotToBegin = search.calls().reasonNotToBegin().or(this::silentRegions);
         if (step instanceof Step.Wait wait) {
             listener.waits(wait.why());
         } else if (step instanceof Step.Begin && reasonNotToBegin.isPresent()) {
@@ -387,6 +434,17 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             isOver = true;
             listener.rejected(reject.message());
         }
+    }
+
+    private Optional<String> silentRegions() {
+        var silent = search.waitsForOtherRegions() && !search.isToForce()
+                ? new Regions(view.current()).silentRegions(node, election.nodesOfSameCluster())
+                : Set.<String>of();
+        return silent.isEmpty()
+                ? Optional.empty()
+                : Optional.of("no node of region " + String.join(" or ", silent) + " responds, and that region may have"
+                        + " replaced this cluster by a failover. Restore the connection to it. If you are sure that it has"
+                        + " not, restart this region's nodes with -D aitta.node.wait-for-other-regions=off");
     }
 
     private void join(Address address) {
@@ -421,6 +479,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                 .map(RemovedNodeRecord::getClusterEndpoint)
                 .filter(address -> !address.isEmpty())
                 .collect(Collectors.toCollection(HashSet::new));
+        addresses.addAll(survivorAddresses());
         addresses.removeAll(members().keySet());
         return addresses;
     }
@@ -454,6 +513,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         boolean isElsewhere = other.members() > 0 && !here.contains(other.address()) && !here.contains(other.oldest());
         if (isElsewhere
                 && !hasMajority()
+                && !isRemovedByThisSide(other, members)
                 && SeedElection.isBetter(other, clusterId(), members.size(), oldestOf(members))) {
             isOver = true;
             log().warn(
@@ -462,6 +522,21 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                             other.address());
             listener.mustRestart();
         }
+    }
+
+    /**
+     * Whether the other side is larger only by a region of distant nodes, and still lists the members of this one. This side has
+     * then removed it, and it is the one that rejoins.
+     */
+    private boolean isRemovedByThisSide(Announcement other, Map<String, Member> members) {
+        var topology = view.current();
+        Set<NodeId> here = members.values().stream()
+                .filter(ClusterMembers::isNode)
+                .map(ClusterMembers::nodeOf)
+                .collect(Collectors.toSet());
+        return !new Regions(topology).distantNodes().isEmpty()
+                && other.members() + here.size() > topology.nodes().size()
+                && DowningRule.hasQuorum(here, idsOf(topology), topology);
     }
 
     // ---- between nodes ------------------------------------------------------------------------------------------
@@ -490,6 +565,11 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     }
 
     private void tell(String address, boolean request) {
+        // A survivor would stop at the news that its cluster was replaced. Its response brings it the topology first.
+        tell(address, request, !survivorAddresses().contains(address));
+    }
+
+    private void tell(String address, boolean request, boolean withFormerClusters) {
         Announcement announcement;
         if (isRemoved.getAsBoolean()) {
             // A removed node stays silent. Its stale member list is larger than the real one, so starting nodes would
@@ -504,19 +584,23 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         } else {
             announcement = election.announcementFor(address, now());
         }
+        send(
+                address,
+                new Greeting(
+                        announcement,
+                        request,
+                        ClusterMembers.replicationPortOf(cluster.selfMember()),
+                        view.current().knownClusterVersion(),
+                        Release.CURRENT.maxVersion(),
+                        listener.hasData(),
+                        withFormerClusters ? view.current().formerClusterIds() : List.of()));
+    }
+
+    private void send(String address, Message message) {
         getContext()
                 .getSystem()
                 .classicSystem()
                 .actorSelection(addressOf(address) + "/user/" + NAME)
-                .tell(
-                        new Greeting(
-                                announcement,
-                                request,
-                                ClusterMembers.replicationPortOf(cluster.selfMember()),
-                                view.current().knownClusterVersion(),
-                                Release.CURRENT.maxVersion(),
-                                listener.hasData(),
-                                view.current().formerClusterIds()),
-                        ActorRef.noSender());
+                .tell(message, ActorRef.noSender());
     }
 }

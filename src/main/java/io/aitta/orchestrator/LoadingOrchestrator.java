@@ -135,12 +135,19 @@ final class LoadingOrchestrator extends Phase {
                 && !own.formerClusterIds().isEmpty()) {
             return writeFirst(new Decision.Changed(
                     own,
-                    List.of("cluster " + own.clusterId() + " was forced from the data of node "
-                            + cluster.metaMembers().get(0))));
+                    List.of("cluster " + own.clusterId() + " was forced from the data of " + survivors(own))));
         }
         return cluster.asOf().equals(Epoch.ZERO)
                 ? bootstrap()
                 : retryLater("_meta is empty, and this node has no topology of its cluster; restart this node");
+    }
+
+    private static String survivors(Topology forced) {
+        var ids = forced.nodes().stream()
+                .filter(NodeInfo::hasAddress)
+                .map(node -> node.id().value())
+                .toList();
+        return (ids.size() == 1 ? "node " : "nodes ") + String.join(", ", ids);
     }
 
     private Behavior<OrchestratorMessage> onRecent(Topology topology, Optional<RecentRequests> recent) {

@@ -52,6 +52,8 @@ public final class Move extends RecordView<MoveRecord> {
                 .setTo(plan.to().map(NodeId::value).orElse(""))
                 .setFrom(plan.from().map(NodeId::value).orElse(""))
                 .setLearner(plan.to().isPresent() && plan.role() == ReplicaInfo.Role.LEARNER)
+                .setPromotes(plan.promotes())
+                .setDemotes(plan.demotes())
                 .setCause(plan.cause())
                 .setStartedMillis(nowMillis);
         return new Move(record.build());
@@ -83,6 +85,16 @@ public final class Move extends RecordView<MoveRecord> {
     /** The final role of the new replica; meaningless if there is none. */
     public ReplicaInfo.Role role() {
         return message().getLearner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
+    }
+
+    /** Whether {@link #to} had a learner before the move. It becomes a voter, and is a learner again after a cancellation. */
+    public boolean promotes() {
+        return message().getPromotes();
+    }
+
+    /** Whether the voter on {@link #from} keeps its data, and becomes a learner. */
+    public boolean demotes() {
+        return message().getDemotes();
     }
 
     public MoveCause cause() {
@@ -133,14 +145,15 @@ public final class Move extends RecordView<MoveRecord> {
      */
     public PartitionInfo ended(PartitionInfo before, boolean isDone) {
         if (!isDone) {
-            return to.map(before::without).orElse(before);
+            return to.map(node -> promotes() ? before.withDemoted(node) : before.without(node))
+                    .orElse(before);
         }
         PartitionInfo after = before;
         if (to.isPresent()) {
             after = after.withRole(new ReplicaInfo(to.get(), role()));
         }
         if (from.isPresent()) {
-            after = after.without(from.get());
+            after = demotes() ? after.withDemoted(from.get()) : after.without(from.get());
         }
         if (to.isPresent() && from.isPresent()) {
             List<NodeId> order =

@@ -182,6 +182,11 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return withReplicas(changed);
     }
 
+    /** With the replica on {@code node} as a learner, the last in the order. */
+    public PartitionInfo withDemoted(NodeId node) {
+        return withRole(ReplicaInfo.learner(node)).withOrder(node, replicas.size());
+    }
+
     /**
      * Without the replica on {@code gone}. If that was an initial voter, the partition cannot be bootstrapped again.
      */

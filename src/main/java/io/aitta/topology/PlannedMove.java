@@ -5,9 +5,39 @@ import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.MoveCause;
 import java.util.Optional;
 
-/** A move as planned, before it is begun: see {@link Move}. */
+/**
+ * A move as planned, before it is begun: see {@link Move}.
+ *
+ * @param promotes see {@link Move#promotes}
+ * @param demotes see {@link Move#demotes}
+ */
 public record PlannedMove(
-        PartitionId partition, Optional<NodeId> to, Optional<NodeId> from, ReplicaInfo.Role role, MoveCause cause) {
+        PartitionId partition,
+        Optional<NodeId> to,
+        Optional<NodeId> from,
+        ReplicaInfo.Role role,
+        MoveCause cause,
+        boolean promotes,
+        boolean demotes) {
+    /** A move that copies the data to {@code to}, and deletes it on {@code from}. */
+    public PlannedMove(
+            PartitionId partition, Optional<NodeId> to, Optional<NodeId> from, ReplicaInfo.Role role, MoveCause cause) {
+        this(partition, to, from, role, cause, false, false);
+    }
+
+    /** The same move of a voter, with replicas that only change their roles. */
+    public PlannedMove inPlace(boolean promotesLearner, boolean demotesVoter) {
+        return new PlannedMove(partition, to, from, role, cause, promotesLearner, demotesVoter);
+    }
+
+    /** Whether the partition has the replicas that this move changes or removes, and lacks the one that it creates. */
+    public boolean fits(PartitionInfo held) {
+        return to.map(node -> promotes ? held.learners().contains(node) : !held.isHeldBy(node))
+                        .orElse(true)
+                && from.map(node -> demotes ? held.voters().contains(node) : held.isHeldBy(node))
+                        .orElse(true);
+    }
+
     public static PlannedMove replace(PartitionId partition, NodeId from, NodeId to, MoveCause cause) {
         return new PlannedMove(partition, Optional.of(to), Optional.of(from), ReplicaInfo.Role.VOTER, cause);
     }

@@ -15,10 +15,10 @@ public record Rejection(ErrorReason reason, String message, Optional<String> fie
         this(reason, message, Optional.empty());
     }
 
-    /** For a node with the data of a cluster that {@code --force-new-cluster} has replaced. */
+    /** For a node with the data of a cluster that {@code --force-new-cluster} or a failover has replaced. */
     public static String replacedCluster(String own, String successor, NodeId witness) {
         return "this data directory belongs to cluster " + own + ", which was replaced by cluster " + successor
-                + " (--force-new-cluster), as node " + witness
+                + " (--force-new-cluster or a failover), as node " + witness
                 + " reports. It may have writes that the new cluster lacks:"
                 + " to keep them, run 'aitta backup salvage' on it. To join the new cluster, start this node with an"
                 + " empty data directory";

@@ -4,13 +4,18 @@ import com.google.protobuf.UnknownFieldSet;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.common.Zones;
 import io.aitta.proto.record.v1.TableRecord;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
+import java.util.Collection;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.function.ToIntFunction;
 import java.util.function.UnaryOperator;
 
 /** A table, without its partitions. */
@@ -85,9 +90,51 @@ public final class TableInfo extends RecordView<TableRecord> {
         return message().getReplicas();
     }
 
-    /** The wanted number of learners of each partition, by zone; each above 0. */
+    /** The wanted number of learners of each partition, by zone or region; each above 0. */
     public SortedMap<String, Integer> learners() {
         return new TreeMap<>(message().getLearnersMap());
+    }
+
+    /** The key of {@link #learners} under which a learner in this zone counts: the zone itself, or else its region. */
+    public String learnerGroupOf(String zone) {
+        String region = Zones.regionOf(zone);
+        return !message().containsLearners(zone) && message().containsLearners(region) ? region : zone;
+    }
+
+    /** The wanted number of learners of each partition in the {@link #learnerGroupOf} a zone. */
+    public int learnersWantedIn(String zone) {
+        return message().getLearnersOrDefault(learnerGroupOf(zone), 0);
+    }
+
+    /** The zones or regions that hold its voters, as far as they have the nodes; empty: all zones. */
+    public List<String> voterZones() {
+        return message().getVoterZonesList();
+    }
+
+    /** The zones or regions in which its primaries should be; empty: as {@link #voterZones}. */
+    public List<String> primaryZones() {
+        return message().getPrimaryZonesList();
+    }
+
+    public boolean isVoterZone(String zone) {
+        return Zones.allow(voterZones(), zone);
+    }
+
+    public boolean isPrimaryZone(String zone) {
+        return isVoterZone(zone) && Zones.allow(primaryZones(), zone);
+    }
+
+    /**
+     * Ranks the voters of a partition as its primary, the best with the lowest number: those in the primary zones, then
+     * those in the voter zones, then the others. All are equal while the voter zones lack a majority of the voters, because
+     * each write of a primary there would wait for another region.
+     */
+    public <T> ToIntFunction<T> electionRank(List<T> voters, Function<T, String> zoneOf) {
+        if (voterZones().isEmpty()
+                || 2 * voters.stream().map(zoneOf).filter(this::isVoterZone).count() <= voters.size()) {
+            return voter -> 0;
+        }
+        return voter -> isPrimaryZone(zoneOf.apply(voter)) ? 0 : isVoterZone(zoneOf.apply(voter)) ? 1 : 2;
     }
 
     public boolean balanceDue() {
@@ -126,6 +173,19 @@ public final class TableInfo extends RecordView<TableRecord> {
     /** @param count 0: no learners in this zone any more */
     public TableInfo withLearners(String zone, int count) {
         return with(table -> count == 0 ? table.removeLearners(zone) : table.putLearners(zone, count));
+    }
+
+    public TableInfo withZones(Collection<String> ofVoters, Collection<String> ofPrimaries) {
+        return with(table -> table.clearVoterZones()
+                .addAllVoterZones(new TreeSet<>(ofVoters))
+                .clearPrimaryZones()
+                .addAllPrimaryZones(new TreeSet<>(ofPrimaries)));
+    }
+
+    /** With the zones of the other table's voters and primaries, and with its learners. */
+    public TableInfo placedLike(TableInfo other) {
+        return withZones(other.voterZones(), other.primaryZones())
+                .with(table -> table.clearLearners().putAllLearners(other.learners()));
     }
 
     public TableInfo withBalanceDue(boolean due) {

@@ -23,6 +23,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.ToIntFunction;
 
 /**
  * The nodes, tables, partitions and replicas of a cluster, at one epoch. Immutable. Nodes are sorted by id, tables by
@@ -278,6 +279,23 @@ public final class Topology {
     public boolean hasLostAllReplicas(PartitionInfo partition) {
         return partition.replicas().stream()
                 .allMatch(replica -> nodes.get(replica.node()).lost());
+    }
+
+    /** @param node one of {@link #nodes} */
+    public String zoneOf(NodeId node) {
+        return nodes.get(node).zone();
+    }
+
+    /** {@link TableInfo#electionRank} for the voters of a partition. */
+    public ToIntFunction<NodeId> electionRank(PartitionInfo partition) {
+        return tables.get(partition.id().table()).electionRank(partition.voters(), this::zoneOf);
+    }
+
+    /** The node that should be primary if it is healthy: the first voter among those with the best {@link #electionRank}. */
+    public NodeId preferredPrimaryOf(PartitionInfo partition) {
+        return tables.get(partition.id().table()).voterZones().isEmpty()
+                ? partition.preferredPrimary()
+                : Collections.min(partition.voters(), Comparator.comparingInt(electionRank(partition)));
     }
 
     public int partitionCount() {

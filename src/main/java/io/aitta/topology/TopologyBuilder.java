@@ -164,10 +164,12 @@ public final class TopologyBuilder {
         return movesBegun + 1;
     }
 
-    /** Adds a move, and its new replica as a learner. */
+    /** Adds a move, and its new replica as a learner unless it promotes one. */
     public TopologyBuilder begin(Move move) {
         movesBegun = move.id();
-        move.to().ifPresent(to -> update(move.partition(), partition -> partition.with(ReplicaInfo.learner(to))));
+        move.to()
+                .filter(to -> !move.promotes())
+                .ifPresent(to -> update(move.partition(), partition -> partition.with(ReplicaInfo.learner(to))));
         return put(move);
     }
 

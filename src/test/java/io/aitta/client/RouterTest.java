@@ -123,6 +123,17 @@ class RouterTest {
     }
 
     @Test
+    void aClientReadsInItsOwnZoneAndThenInItsRegion() {
+        var topology = topology(2).toBuilder();
+        topology.getNodesBuilder(2).setZone("west.a");
+        topology.getNodesBuilder(3).setZone("west.b");
+        var zoned = router("west.a");
+        zoned.learn(topology.build());
+        assertThat(picks(zoned, Preference.NEAREST, Set.of()).keySet()).containsExactly(node(3));
+        assertThat(picks(zoned, Preference.NEAREST, Set.of(node(3))).keySet()).containsExactly(node(4));
+    }
+
+    @Test
     void aNodeThatIsBeingDrainedServesAsBefore() {
         var topology = topology(2).toBuilder();
         topology.getNodesBuilder(1).setState(NodeState.NODE_STATE_DRAINING);

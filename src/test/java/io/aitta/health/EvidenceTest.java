@@ -29,7 +29,27 @@ class EvidenceTest {
                 1,
                 List.copyOf(outdated.members()),
                 Map.of(N1, peer(true, Set.of(N1)), N4, peer(false, Set.of(N4, N5))));
-        assertThat(evidence.removal().map(Fault::kind)).contains(Fault.Kind.REMOVED);
+        assertThat(evidence.removal(Set.of()).map(Fault::kind)).contains(Fault.Kind.REMOVED);
+    }
+
+    @Test
+    void aLargerRegionOfLearnersRejoinsAfterTheVotersHaveRemovedIt() {
+        var n2 = new NodeId("n2");
+        var n3 = new NodeId("n3");
+        var outdated = new FakeHealth()
+                .with("n1", NodeState.UP)
+                .with("n2", NodeState.UP)
+                .with("n3", NodeState.UP)
+                .with("n4", NodeState.UNREACHABLE)
+                .with("n5", NodeState.UNREACHABLE);
+        var learners = Set.of(N1, n2, n3);
+        var evidence = new Evidence(
+                N1,
+                1,
+                List.copyOf(outdated.members()),
+                Map.of(n2, peer(false, learners), n3, peer(false, learners), N4, peer(true, Set.of(N4, N5))));
+        assertThat(evidence.removal(Set.of())).isEmpty();
+        assertThat(evidence.removal(learners).map(Fault::kind)).contains(Fault.Kind.REMOVED);
     }
 
     private static Peer peer(boolean excludesYou, Set<NodeId> reachable) {

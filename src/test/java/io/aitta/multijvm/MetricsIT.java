@@ -116,6 +116,8 @@ class MetricsIT {
         missing.remove("jvm_gc_concurrent_phase_time_seconds");
         // These exist only with TLS: see SecuredIT.
         missing.removeIf(name -> name.startsWith("aitta_certificate_"));
+        // Exists only with learners: see RegionsIT.
+        missing.remove("aitta_learner_lag_seconds");
         return missing;
     }
 

@@ -20,6 +20,7 @@ class FaultHandlerTest {
     private final List<String> restarts = new ArrayList<>();
     private int transfers;
     private boolean isIndispensable;
+    private boolean isOutsideVoterZones;
 
     @Test
     void anUnhealthyNodeTransfersItsPrimariesAndStays() {
@@ -35,6 +36,19 @@ class FaultHandlerTest {
         assertThat(restarts).isEmpty();
         run(handler, 60);
         assertThat(restarts).containsExactly("the orchestrator must move to a healthy node: ISOLATED");
+    }
+
+    @Test
+    void onlyTheOldestNodeRestartsToMoveTheOrchestratorIntoTheVoterZonesAndOnlyIfItIsDispensable() {
+        isOutsideVoterZones = true;
+        run(handlerOf(YOUNGER), 60);
+        var handler = handlerOf(OLDEST);
+        isIndispensable = true;
+        run(handler, 60);
+        assertThat(restarts).isEmpty();
+        isIndispensable = false;
+        run(handler, 60);
+        assertThat(restarts).singleElement().asString().endsWith("in the zones of the cluster's voters");
     }
 
     @Test
@@ -88,7 +102,11 @@ class FaultHandlerTest {
                 node,
                 health,
                 new FaultHandler.Actions(
-                        () -> transfers++, () -> isIndispensable, () -> restarts.add("rejoin"), restarts::add));
+                        () -> transfers++,
+                        () -> isIndispensable,
+                        () -> isOutsideVoterZones,
+                        () -> restarts.add("rejoin"),
+                        restarts::add));
     }
 
     private static void run(FaultHandler handler, int seconds) {

@@ -2,11 +2,15 @@ package io.aitta.orchestrator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.Await;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
 import io.aitta.health.ClusterMembers;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCodec;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.SeedElection.Announcement;
 import java.net.InetAddress;
@@ -151,6 +155,16 @@ class ClusterJoinerTest {
         assertThat(restart).succeedsWithin(TIMEOUT).isEqualTo("must forget");
     }
 
+    @Test
+    void aSurvivorThatHasMissedAFailoverMovesToTheNewClusterInsteadOfStopping() {
+        var successor = new Topology(new Epoch(7), "forced", List.of(), Map.of());
+        var joiner = start(List.of("127.0.0.1:2"), Optional.of(OURS));
+        joiner.tell(new ClusterJoiner.Successor(ByteString.copyFrom(TopologyCodec.encode(successor))));
+        joiner.tell(greeting("n2", "forced", true, List.of("ours")));
+        assertThat(restart).succeedsWithin(TIMEOUT).isEqualTo("adopts forced");
+        assertThat(rejected).failsWithin(Duration.ofMillis(200));
+    }
+
     private static ClusterJoiner.Greeting greeting(String node, String cluster, boolean hasData, List<String> former) {
         var announcement = new Announcement(new NodeId(node), "127.0.0.1:2", cluster, "", 2, "", 1, 0);
         return new ClusterJoiner.Greeting(announcement, false, 7404, 1, 1, hasData, former);
@@ -189,6 +203,12 @@ class ClusterJoinerTest {
             }
 
             @Override
+            public boolean adopt(Topology successor) {
+                restart.complete("adopts " + successor.clusterId());
+                return true;
+            }
+
+            @Override
             public void mustForgetCluster() {
                 restart.complete("must forget");
             }
@@ -206,7 +226,7 @@ class ClusterJoinerTest {
         var view = TopologyView.start(kit.system(), new ClusterFile(directory));
         var probe = new PortProbe(InetAddress.getLoopbackAddress(), "", this::resolve);
         var calls = new IncomingCalls(N1, IncomingCalls.Identity.NONE, "", view::current, () -> 0, System::nanoTime);
-        var search = new ClusterJoiner.Search(seeds, List.of(), Duration.ofMinutes(1), probe, calls, isToForce);
+        var search = new ClusterJoiner.Search(seeds, List.of(), Duration.ofMinutes(1), probe, calls, isToForce, true);
         return kit.spawn(ClusterJoiner.create(N1, search, known, view, () -> isRemoved, listener));
     }
 }

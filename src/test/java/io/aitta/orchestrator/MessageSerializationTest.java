@@ -2,14 +2,18 @@ package io.aitta.orchestrator;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
 
+import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import io.aitta.topology.Primary;
+import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.TopologyCommand.PrimaryReport;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.membership.KnownCluster;
@@ -72,6 +76,20 @@ class MessageSerializationTest {
         var announcement = new SeedElection.Announcement(new NodeId("n1"), "a:1", "c", "a:1", 2, "a:1", 5, 4);
         survives(new ClusterJoiner.Greeting(announcement, true, 7404, 1, 2, true, List.of("former")));
         survives(new Inviter.Invitation(new NodeId("n1"), new NodeId("n2"), "b:1", "c", true));
+    }
+
+    @Test
+    void theMessagesOfAFailoverRoundTrip() {
+        var topology = ByteString.copyFromUtf8("topology");
+        var end = new ReplicaEnd(SlotRange.ALL, new Term(3), 7, 9, Membership.ofVoters(new NodeId("n1")));
+        var held = new FailoverAgent.Held(new PartitionId("t", 1, 2), end);
+        survives(new FailoverAgent.GetHoldings(
+                5, 1_000, KIT.<FailoverAgent.Holdings>createTestProbe().getRef()));
+        survives(new FailoverAgent.Holdings(true, List.of(held), topology, "c"));
+        survives(new FailoverAgent.Adopt(
+                topology, KIT.<FailoverAgent.Adopted>createTestProbe().getRef()));
+        survives(new FailoverAgent.Adopted("c"));
+        survives(new ClusterJoiner.Successor(topology));
     }
 
     @Test

@@ -26,6 +26,7 @@ import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.rules.AdminRequests;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -83,7 +84,7 @@ final class RandomCommands {
     }
 
     private Message adminCommand() {
-        return switch (random.nextInt(19)) {
+        return switch (random.nextInt(21)) {
             case 0 ->
                 AdminRequests.createTable(
                         "t" + random.nextInt(3),
@@ -122,6 +123,8 @@ final class RandomCommands {
                                 .setStartedMillis(random.nextInt(1_000))
                                 .build();
             case 17 -> AdminRequests.finalizeUpgrade(random.nextBoolean() ? 2 : random.nextInt(4));
+            case 18 -> AdminRequests.place(random.nextBoolean() ? "a" : "b", Map.of("b", random.nextInt(2)));
+            case 19 -> AdminRequests.moveToRegion(random.nextBoolean() ? "a" : "b");
             case 16 -> AdminRequests.splitTable(table(), OptionalInt.of(random.nextInt(9)));
             case 15 -> AdminRequests.preferPrimary(table(), random.nextInt(3), node());
             default ->

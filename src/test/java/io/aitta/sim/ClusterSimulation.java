@@ -17,6 +17,7 @@ import io.aitta.raft.PeerMessage;
 import io.aitta.raft.RaftConfig;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Primary;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
@@ -182,6 +183,22 @@ final class ClusterSimulation {
         return world.trouble.rejoined();
     }
 
+    /** Like {@link #run}, and the voters also move back and forth between the two zones, whose learners they replace. */
+    static ClusterSimulation runWithRegionMoves(long seed, int partitions) {
+        var world = new ClusterSimulation(
+                new SplittableRandom(seed), 300 * Plan.MS, true, ClusterBug.NONE, partitions, null);
+        world.begin();
+        world.trouble.begin();
+        world.every(4_000 * Plan.MS, () -> {
+            if (world.troubled) {
+                world.trouble.moveToOtherRegion();
+            }
+        });
+        world.scheduler.runUntil(TROUBLE_NANOS);
+        world.end();
+        return world;
+    }
+
     private void found(int partitions) {
         List<NodeInfo> initialVoters =
                 IntStream.rangeClosed(1, NODES).mapToObj(this::info).toList();
@@ -254,6 +271,16 @@ final class ClusterSimulation {
         String unfinished = checks.unfinished();
         if (!unfinished.isEmpty()) {
             return unfinished;
+        }
+        for (PartitionInfo partition : topology.partitions()) {
+            var rank = topology.electionRank(partition);
+            NodeId primary = partition.primary().map(Primary::node).orElse(partition.preferredPrimary());
+            if (partition.voters().stream()
+                    .filter(voter -> up.contains(voter)
+                            && !topology.node(voter).orElseThrow().draining())
+                    .anyMatch(voter -> rank.applyAsInt(voter) < rank.applyAsInt(primary))) {
+                return "the primary is outside its zones: " + partition;
+            }
         }
         if (topology.tables().stream().anyMatch(TableInfo::balanceDue)) {
             return "a balance is due: " + plan;

@@ -60,6 +60,24 @@ class ClusterSimulationTest {
         assertThat(rejoined).isPositive();
     }
 
+    @Test
+    @Tag("slow")
+    void votersMoveBetweenRegionsWithoutLosingAnEntry() {
+        long swaps = 0;
+        long count = Tier.seeds("aitta.sim.clusters", 8, 8);
+        for (long seed = Tier.firstSeed(); seed < Tier.firstSeed() + count; seed++) {
+            try {
+                swaps += ClusterSimulation.runWithRegionMoves(seed, 6).topology().moves().ended().stream()
+                        .filter(move -> move.promotes() && move.demotes())
+                        .count();
+            } catch (AssertionError | RuntimeException broken) {
+                throw new AssertionError("seed " + seed + ": " + broken, broken);
+            }
+        }
+        System.out.printf("%d learners and voters have swapped their roles in %d clusters%n", swaps, count);
+        assertThat(swaps).isPositive();
+    }
+
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("slow")

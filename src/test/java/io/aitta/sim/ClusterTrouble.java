@@ -7,6 +7,7 @@ import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Preference;
+import io.aitta.topology.Regions;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.ByAdmin;
@@ -15,6 +16,7 @@ import io.aitta.topology.rules.Decision;
 import io.aitta.topology.rules.RejoinRules;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -188,6 +190,16 @@ final class ClusterTrouble {
             case 10 -> world.submit(new ByAdmin(AdminRequests.pauseBalancing(world.random.nextInt(4) == 0), up));
             default -> remove(node, up);
         }
+    }
+
+    void moveToOtherRegion() {
+        Set<NodeId> all = world.nodes().stream().map(node -> node.id).collect(Collectors.toSet());
+        List<String> zones = new Regions(world.topology()).voterZones();
+        world.submit(new ByAdmin(
+                zones.isEmpty()
+                        ? AdminRequests.place("z1", Map.of("z0", 1))
+                        : AdminRequests.moveToRegion(zones.contains("z1") ? "z0" : "z1"),
+                all));
     }
 
     /** Requests a few more partitions, or none, which cancels the earlier request. */

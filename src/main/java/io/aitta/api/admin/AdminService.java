@@ -1,6 +1,8 @@
 package io.aitta.api.admin;
 
+import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.orchestrator.RegionFailover;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AlterTableRequest;
@@ -27,6 +29,8 @@ import io.aitta.proto.v1.DiffTopologyResponse;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.DropTableResponse;
+import io.aitta.proto.v1.FailOverRequest;
+import io.aitta.proto.v1.FailOverResponse;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
@@ -47,6 +51,7 @@ import io.aitta.proto.v1.ListUsersRequest;
 import io.aitta.proto.v1.ListUsersResponse;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrateResponse;
+import io.aitta.proto.v1.MoveToRegionRequest;
 import io.aitta.proto.v1.PauseBalancingRequest;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RebalanceResponse;
@@ -59,6 +64,7 @@ import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
+import io.aitta.proto.v1.SetPlacementRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.SplitTableRequest;
@@ -69,6 +75,7 @@ import io.aitta.proto.v1.TransferPrimaryResponse;
 import io.aitta.proto.v1.UndrainNodeRequest;
 import io.aitta.proto.v1.WatchTopologyRequest;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
@@ -88,6 +95,7 @@ record AdminService(
         InfoService info,
         CheckService checks,
         ReplicaComparison comparison,
+        Function<FailOverRequest, CompletionStage<RegionFailover.Outcome>> failover,
         Call call)
         implements Admin {
     @Override
@@ -233,6 +241,28 @@ record AdminService(
     @Override
     public CompletionStage<ChangeResponse> recoverPartition(RecoverPartitionRequest request) {
         return replicas.recoverPartition(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> setPlacement(SetPlacementRequest request) {
+        return commands.change(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> moveToRegion(MoveToRegionRequest request) {
+        return commands.change(request, call);
+    }
+
+    @Override
+    public CompletionStage<FailOverResponse> failOver(FailOverRequest request) {
+        return failover.apply(request).thenApply(outcome -> {
+            if (outcome instanceof RegionFailover.Outcome.Rejected rejected) {
+                throw AdminCommandSender.rejected(rejected.rejection());
+            } else if (outcome instanceof RegionFailover.Outcome.Unknown unknown) {
+                throw ApiException.outcomeUnknown(unknown.message(), call.isExpired());
+            }
+            return ((RegionFailover.Outcome.Done) outcome).response();
+        });
     }
 
     @Override

@@ -8,10 +8,12 @@ import io.aitta.health.ClusterHealth;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.OrchestratorReply;
+import io.aitta.orchestrator.RegionFailover;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Admin;
+import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.security.Authorizer;
 import io.aitta.topology.Epoch;
@@ -43,19 +45,21 @@ public record AdminServiceFactory(
     /**
      * @param orchestrator completed when the node has joined a cluster; requests that need the orchestrator wait for it
      */
-    public Function<Call, Admin> create(CompletionStage<OrchestratorClient> orchestrator) {
+    public Function<Call, Admin> create(CompletionStage<OrchestratorClient> orchestrator, RegionFailover failover) {
         return create(
                 (command, deadlineNanos) -> orchestrator.thenCompose(there -> there.submit(command, deadlineNanos)),
                 epoch -> orchestrator.thenCompose(there -> there.topologyAt(epoch)),
                 (after, to) -> orchestrator.thenCompose(there -> there.history(after, to)),
-                () -> orchestrator.thenCompose(OrchestratorClient::status));
+                () -> orchestrator.thenCompose(OrchestratorClient::status),
+                failover::run);
     }
 
     Function<Call, Admin> create(
             BiFunction<Message, Long, CompletionStage<OrchestratorReply>> submit,
             Function<Epoch, CompletionStage<HistoryReply<Topology>>> past,
             BiFunction<Epoch, Epoch, CompletionStage<HistoryReply<List<TopologyHistory>>>> history,
-            Supplier<CompletionStage<OrchestratorReply.Status>> planned) {
+            Supplier<CompletionStage<OrchestratorReply.Status>> planned,
+            Function<FailOverRequest, CompletionStage<RegionFailover.Outcome>> failover) {
         var commands = new AdminCommandSender(view, submit);
         var live = new LiveStateCollector(agents, health);
         var tables = new TableService(commands, view, messages, limits);
@@ -68,6 +72,6 @@ public record AdminServiceFactory(
         var checks = new CheckService(view, messages, live, splits, planned);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
         return call -> new AdminService(
-                commands, tables, nodes, users, replicas, topology, topologyWatch, info, checks, comparison, call);
+                commands, tables, nodes, users, replicas, topology, topologyWatch, info, checks, comparison, failover, call);
     }
 }

@@ -42,6 +42,7 @@ import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
 import io.aitta.proto.v1.Role;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Regions;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.Upgrade;
@@ -56,6 +57,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
@@ -67,6 +69,9 @@ import java.util.stream.Collectors;
 final class CheckRules {
     /** The maximum lag in log entries of a healthy replica. Under load, every replica lags a little. */
     static final long MAX_LAG = 1_000;
+
+    /** The maximum lag of a healthy learner. Its lag in entries says little, because it grows with distance and load. */
+    static final long MAX_LEARNER_LAG_MILLIS = 10_000;
 
     /** How long an expired key may wait for its removal. Enough for a million keys that expire at once. */
     static final long MAX_EXPIRY_LAG_MILLIS = 30_000;
@@ -97,6 +102,7 @@ final class CheckRules {
      * The observed state of the cluster.
      *
      * @param nodes the nodes with their states, as this node sees them
+     * @param orchestrator the node on which it runs
      * @param faults of the nodes that are unhealthy
      * @param partitions the partitions with their live state
      * @param planned the orchestrator's status
@@ -104,6 +110,7 @@ final class CheckRules {
     record ClusterState(
             Topology topology,
             List<Node> nodes,
+            Optional<NodeId> orchestrator,
             Map<NodeId, Fault> faults,
             List<Partition> partitions,
             LiveStateCollector.Reports reports,
@@ -115,6 +122,14 @@ final class CheckRules {
         boolean isReached(NodeId node) {
             return reports.node(node).isPresent()
                     || faults.containsKey(node) && faults.get(node).kind() == Fault.Kind.DISK_HUNG;
+        }
+
+        Set<NodeId> up() {
+            return nodes.stream()
+                    .filter(node -> node.getState() == NodeState.NODE_STATE_UP
+                            || node.getState() == NodeState.NODE_STATE_DRAINING)
+                    .map(node -> new NodeId(node.getId()))
+                    .collect(Collectors.toSet());
         }
 
         /** Of the nodes that responded. */
@@ -163,6 +178,7 @@ final class CheckRules {
         cluster.vitals().forEach(this::registration);
         cluster.moves().forEach(this::move);
         cluster.partitions().forEach(this::partition);
+        findings.addAll(new RegionChecks(cluster).unsettled());
     }
 
     /** The rules for problems that stopping a node does not make worse. They must not block a rolling restart. */
@@ -175,6 +191,7 @@ final class CheckRules {
         clocks();
         balancing();
         upgrade();
+        findings.addAll(new RegionChecks(cluster).advice());
         cluster.topology().tables().forEach(this::splits);
         cluster.reports().nodes().forEach(this::expiry);
         cluster.reports().nodes().forEach(this::seeds);
@@ -188,7 +205,10 @@ final class CheckRules {
                 CHECK_VERDICT_CRITICAL,
                 CHECK_KIND_MINORITY,
                 view.warning() + ". If they are down, start them. Only if they are lost for good, see 'aitta partition"
-                        + " recover --help' and docs/RECOVERY.md");
+                        + " recover --help' and docs/RECOVERY.md"
+                        + (new Regions(cluster.topology()).voterZones().isEmpty()
+                                ? ""
+                                : "; for a whole region, 'aitta region failover --help'"));
         view.reached().stream().filter(cluster.faults()::containsKey).forEach(this::fault);
     }
 
@@ -265,11 +285,7 @@ final class CheckRules {
     }
 
     private void draining(String node) {
-        Set<NodeId> up = cluster.nodes().stream()
-                .filter(candidate -> candidate.getState() == NodeState.NODE_STATE_UP
-                        || candidate.getState() == NodeState.NODE_STATE_DRAINING)
-                .map(candidate -> new NodeId(candidate.getId()))
-                .collect(Collectors.toSet());
+        Set<NodeId> up = cluster.up();
         String stranded = UnmovableReplicas.on(cluster.topology(), new NodeId(node), up).stream()
                 .map(some -> "; " + some.sentence())
                 .collect(Collectors.joining());
@@ -560,7 +576,9 @@ final class CheckRules {
                             + " until it has a snapshot: do not stop other nodes until then");
         } else if (state.getReceivingSnapshot()) {
             about(CHECK_KIND_REPLICA, partition, replica, "is receiving a snapshot" + snapshotProgress(state));
-        } else if (state.getLag() > MAX_LAG) {
+        } else if (state.getLagMillis() > MAX_LEARNER_LAG_MILLIS) {
+            about(CHECK_KIND_LAG, partition, replica, "is " + state.getLagMillis() / 1_000 + " s behind its primary");
+        } else if (!state.hasLagMillis() && state.getLag() > MAX_LAG) {
             about(CHECK_KIND_LAG, partition, replica, "lacks " + state.getLag() + " log entries");
         }
     }

@@ -78,6 +78,7 @@ record CheckService(
                         (reports, waiting) -> new CheckRules.ClusterState(
                                 topology,
                                 messages.current().getNodesList(),
+                                live.health().oldest(),
                                 faults(topology),
                                 LivePartition.all(topology, partitions, reports),
                                 reports,

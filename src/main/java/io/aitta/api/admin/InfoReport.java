@@ -105,6 +105,10 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
                 .setLearners(count(held, Role.ROLE_LEARNER))
                 .setReplicasDown(down(health))
                 .setMaxLag(maxLag(health))
+                .setMaxLearnerLagMillis(health.stream()
+                        .mapToLong(ReplicaState::getLagMillis)
+                        .max()
+                        .orElse(0))
                 .build();
     }
 

@@ -65,6 +65,8 @@ final class LivePartition {
                             .get(node)))) {
                 replica.getStateBuilder().setReceivingSnapshot(true);
             }
+            primary.map(there -> there.report().getLearnerLagMillisMap().get(replica.getNode()))
+                    .ifPresent(replica.getStateBuilder()::setLagMillis);
             if (primary.isPresent() && replica.getRole() != Role.ROLE_LEARNER) {
                 boolean leads = primary.get().node().equals(node);
                 replica.setRole(leads ? Role.ROLE_PRIMARY : Role.ROLE_SECONDARY);

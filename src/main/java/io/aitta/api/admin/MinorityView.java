@@ -2,9 +2,11 @@ package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Regions;
 import io.aitta.topology.Topology;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
@@ -15,16 +17,21 @@ import java.util.stream.Collectors;
 record MinorityView(List<NodeId> reached, List<NodeId> unreached) {
     private static final int MAX_NAMED = 10;
 
-    /** Empty if a majority is reached. Nodes that an operator has declared lost do not count. */
+    /** Empty if a majority is reached. Distant nodes, and those that an operator has declared lost, do not count. */
     static Optional<MinorityView> of(Topology topology, Predicate<NodeId> isReached) {
         var nodes = topology.nodes().stream()
                 .filter(node -> !node.lost())
                 .map(NodeInfo::id)
                 .collect(Collectors.partitioningBy(isReached));
-        var view = new MinorityView(nodes.get(true), nodes.get(false));
-        return view.unreached.isEmpty() || view.reached.size() > view.unreached.size()
+        Set<NodeId> distant = new Regions(topology).distantNodes();
+        long reached =
+                nodes.get(true).stream().filter(node -> !distant.contains(node)).count();
+        long unreached = nodes.get(false).stream()
+                .filter(node -> !distant.contains(node))
+                .count();
+        return unreached == 0 || reached > unreached
                 ? Optional.empty()
-                : Optional.of(view);
+                : Optional.of(new MinorityView(nodes.get(true), nodes.get(false)));
     }
 
     /** For operators: what is known, and what to do. */

@@ -1,15 +1,18 @@
 package io.aitta.api.admin;
 
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
 import io.aitta.topology.Move;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Regions;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Set;
 
 /** The topology as clients get it: its messages, with the counts and references that follow from the rest of it. */
 final class PublicTopology {
@@ -24,7 +27,10 @@ final class PublicTopology {
                 .setClusterVersion(topology.knownClusterVersion())
                 .setBalancingPaused(topology.moves().balancingPaused());
         var nodes = new LinkedHashMap<String, Node.Builder>();
-        topology.nodes().forEach(node -> nodes.put(node.id().value(), node.message().toBuilder()));
+        Set<NodeId> distant = new Regions(topology).distantNodes();
+        topology.nodes()
+                .forEach(node -> nodes.put(
+                        node.id().value(), node.message().toBuilder().setDistant(distant.contains(node.id()))));
         Map<PartitionId, Move> moves = topology.moves().byPartition();
         for (TableInfo table : topology.tables()) {
             int underReplicated = 0;

@@ -10,6 +10,7 @@ import io.aitta.api.ScriptRegistry;
 import io.aitta.api.TopologySource;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.FileDescriptorLimit;
@@ -17,6 +18,7 @@ import io.aitta.config.RedisSettings;
 import io.aitta.config.SentinelSettings;
 import io.aitta.metrics.Metrics;
 import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.Admin;
 import io.aitta.security.PortSecurity;
@@ -166,9 +168,9 @@ public final class RedisServer {
         }
         var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));
         var sockets = new Sockets(system);
-        var forData = new Listener(sockets, host, protection, dispatch, services, false);
+        var forData = new Listener(sockets, host, protection, dispatch, services, false, settings.followerReads());
         var sentinelDispatch = new CommandDispatcher(CommandTable.ofSentinel(), sentinelServices, dispatch);
-        var forSentinel = new Listener(sockets, host, protection, sentinelDispatch, sentinelServices, true);
+        var forSentinel = new Listener(sockets, host, protection, sentinelDispatch, sentinelServices, true, false);
         boolean hasOneSide = settings.externalListener().isEmpty();
         var bindings = new ConcurrentHashMap<Port, InetSocketAddress>();
         return forData.bind(Port.REDIS, OptionalInt.of(settings.port()), hasOneSide, bindings)
@@ -195,7 +197,8 @@ public final class RedisServer {
             PortSecurity protection,
             CommandDispatcher dispatch,
             Services services,
-            boolean isSentinel) {
+            boolean isSentinel,
+            boolean followerReads) {
         /**
          * Opens a port, and adds it to {@code bindings}.
          *
@@ -232,6 +235,10 @@ public final class RedisServer {
             var client = services.clients()
                     .connect(text(channel.remoteAddress()), text(channel.localAddress()), isExternal, isSentinel);
             services.permissions().greet(client);
+            String self = services.node().self().value();
+            if (followerReads && !services.routing().now().isInVoterZones(self, PartitionId.META.table())) {
+                client.readLevel = ReadLevel.EVENTUAL;
+            }
             var account = services.node()
                     .admission()
                     .memory()

@@ -41,7 +41,29 @@ record ReplicationView(Member master, List<Member> replicas, boolean allAreMaste
     }
 
     static ReplicationView of(Request request) {
-        return of(request.services.routing().now(), request.client.table, request.client.isExternal);
+        return of(request, request.services.routing().now(), request.client.table);
+    }
+
+    /**
+     * The view for the client of a request, which is taken to be near this node. It leaves out the replicas of other regions:
+     * clients read from any listed replica, and some WAIT for all of them.
+     */
+    static ReplicationView of(Request request, RoutingTable routing, String table) {
+        return of(routing, table, request.client.isExternal)
+                .nearTo(request.services.node().self().value(), routing, Databases.settingsTableOf(routing, table));
+    }
+
+    /** A node whose region has no replica lists those of the voters' zones. */
+    ReplicationView nearTo(String node, RoutingTable routing, String table) {
+        var near = replicas.stream()
+                .filter(replica -> routing.areNear(node, replica.id(), table))
+                .toList();
+        var listed = near.isEmpty()
+                ? replicas.stream()
+                        .filter(replica -> routing.isInVoterZones(replica.id(), table))
+                        .toList()
+                : near;
+        return new ReplicationView(master, listed, allAreMasters, isCluster);
     }
 
     boolean isReplica(Request request) {

@@ -90,7 +90,7 @@ final class Sentinel {
         long sentinels = others(request, routing).count() + 1;
         var masters = new LinkedHashMap<String, Object>();
         names(routing).forEach(name -> {
-            var view = ReplicationView.of(routing, tableOf(name), request.client.isExternal);
+            var view = ReplicationView.of(request, routing, tableOf(name));
             if (view.master() != null) {
                 masters.put(
                         "master" + masters.size(),
@@ -162,7 +162,7 @@ final class Sentinel {
         if (table.startsWith("_") || !routing.hasTable(table)) {
             throw new RedisException("ERR No such master with that name");
         }
-        var view = ReplicationView.of(routing, table, request.client.isExternal);
+        var view = ReplicationView.of(request, routing, table);
         if (view.master() == null) {
             throw new RedisException("NOQUORUM no voter of the table '" + table + "' can be reached");
         }
@@ -199,7 +199,7 @@ final class Sentinel {
     }
 
     private static Map<String, String> master(Request request, RoutingTable routing, String name) {
-        var view = ReplicationView.of(routing, tableOf(name), request.client.isExternal);
+        var view = ReplicationView.of(request, routing, tableOf(name));
         long others = others(request, routing).count();
         var fields = instance(name, view.master(), routing.isCutOff() ? "s_down,master" : "master");
         fields.put("role-reported", "master");

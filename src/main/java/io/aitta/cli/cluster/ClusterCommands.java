@@ -22,6 +22,7 @@ public final class ClusterCommands {
             TokenCommand.class);
 
     public static final List<Class<?>> PLACEMENT = List.of(
+            RegionCommand.class,
             RebalanceCommand.class,
             MoveCommands.MigrateCommand.class,
             MigrationsCommand.class,

@@ -27,7 +27,8 @@ import picocli.CommandLine.Command;
         description = {
             "Waits until the cluster is healthy, so that any one node can be stopped.",
             "This means that every partition has a primary and accepts writes, that no replica is "
-                    + "missing, down, waiting for a snapshot or more than 1000 log entries behind, and that no "
+                    + "missing, down, waiting for a snapshot or more than 1000 log entries behind (a learner: 10 s), "
+                    + "and that no "
                     + "replica is moving. No node may have a fault, such as a slow or full disk. A cluster of one node needs only "
                     + "one replica of each partition.",
             "--timeout is the longest time to wait (here the default is 5m). The exit code is 0 if the "

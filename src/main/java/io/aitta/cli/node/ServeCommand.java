@@ -154,7 +154,8 @@ public final class ServeCommand implements Callable<Integer> {
     @Option(
             names = "--zone",
             paramLabel = "Z",
-            description = "The zone of the node. The replicas of a partition are spread over zones.")
+            description = "The zone of the node. The replicas of a partition are spread over zones. The "
+                    + "part before the first '.' is its region.")
     private String zone;
 
     @Option(

@@ -384,6 +384,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         replica.snapshotProgress().ifPresent(snapshot -> report.setReceivedBytes(snapshot.fetched())
                 .setSnapshotBytes(snapshot.total()));
         status.primary().ifPresent(primary -> report.setPrimary(primary.value()));
+        replica.learnerLagMillis().forEach((learner, millis) -> report.putLearnerLagMillis(learner.value(), millis));
         state.setTerm(status.term().value())
                 .setLogIndex(status.lastIndex().value())
                 .setAppliedIndex(replica.appliedIndex())

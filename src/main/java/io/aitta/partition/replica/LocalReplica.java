@@ -138,6 +138,9 @@ public final class LocalReplica {
 
     /** The number of operations that wait to be written to the log. */
     volatile int queuedWrites;
+    /** Updated by {@link StatusPublisher}. */
+    final LearnerLags learnerLags = new LearnerLags();
+
     /** Set by {@link ExpirySweeper}. */
     volatile long expiryLagMillis;
 
@@ -351,6 +354,11 @@ public final class LocalReplica {
     /** How long the oldest expired key had waited for its removal when the primary last looked; 0 on other replicas. */
     public long expiryLagMillis() {
         return expiryLagMillis;
+    }
+
+    /** The lag of each learner in milliseconds, as {@link LearnerLags} defines it; empty unless this is the primary. */
+    public Map<NodeId, Long> learnerLagMillis() {
+        return isPrimary() ? learnerLags.millis(nowNanos()) : Map.of();
     }
 
     /** The primary that this replica knows; empty while it knows none. */

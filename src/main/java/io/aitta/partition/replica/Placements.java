@@ -56,6 +56,11 @@ public interface Placements {
                 .distinct();
     }
 
+    /** The {@link #holdersOf} a partition for a read that any replica may serve: those near a node first. */
+    default List<NodeId> nearestHoldersOf(PartitionId partition, NodeId node) {
+        return holdersOf(partition);
+    }
+
     /** The newest term with a reported primary, or 0. A replica without data ignores primaries of earlier terms. */
     default Term termOf(PartitionId partition) {
         return Term.ZERO;

@@ -19,6 +19,7 @@ import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.BinlogState;
 import io.aitta.storage.rocksdb.Corruption;
+import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.ReplicaCommand;
 import java.time.Duration;
@@ -85,6 +86,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     /** Asks for a report on the group; empty unless this is its primary. */
     record Inspect(CompletableFuture<Optional<PartitionReport>> response) implements Command {}
+
+    /** Asks for this replica's part of {@link RunningReplicas#ends}. */
+    record ReportEnd(CompletableFuture<Map<PartitionId, ReplicaEnd>> response) implements Command {}
 
     /** A command. The response is the reason for declining it, or empty once it has started. */
     record Perform(ReplicaCommand adminCommand, CompletableFuture<Optional<Declined>> response) implements Command {}
@@ -288,6 +292,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
         if (command instanceof Inspect inspect) {
             inspect.response().complete(report());
+            return Effect().none();
+        }
+        if (command instanceof ReportEnd report) {
+            report.response()
+                    .complete(RunningReplicas.endsOf(
+                            id, local.store().applyState(), state.durable().log()));
             return Effect().none();
         }
         if (command instanceof Perform perform) {

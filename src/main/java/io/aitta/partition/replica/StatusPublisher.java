@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.raft.RaftNode;
 import io.aitta.raft.Status;
 import java.util.List;
+import java.util.OptionalLong;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -68,6 +69,7 @@ final class StatusPublisher {
                 now.leasedSinceNanos(replicaContext.replication().leaseNanos());
         local.publish(now);
         local.slowedFor().ifPresent(learner -> local.throttle.look(raft.lagOf(learner), local.nowNanos()));
+        measureLearners(now);
         if (local.requestsWait || before == null || changes(before, now)) {
             local.actor().tell(Replica.Signal.LOG_PROGRESSED);
         }
@@ -75,6 +77,17 @@ final class StatusPublisher {
             reportUnreachable(now.membership().all());
         }
         return now;
+    }
+
+    private void measureLearners(Status now) {
+        local.learnerLags.update(
+                now.commitIndex().value(),
+                now.role() == Status.Role.PRIMARY ? now.membership().learners() : List.of(),
+                learner -> {
+                    OptionalLong lag = raft.lagOf(learner);
+                    return lag.isPresent() ? OptionalLong.of(now.lastIndex().value() - lag.getAsLong()) : lag;
+                },
+                local.nowNanos());
     }
 
     private void reportUnreachable(List<NodeId> peers) {

@@ -10,13 +10,16 @@ import io.aitta.proto.record.v1.Effects;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
 import io.aitta.raft.LogIndex;
+import io.aitta.raft.Membership;
 import io.aitta.raft.RaftLog;
+import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogState;
 import io.aitta.storage.journal.Binlogs;
 import io.aitta.storage.journal.History;
 import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
+import io.aitta.topology.ReplicaEnd;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,13 +31,6 @@ import java.util.stream.Collectors;
 
 /** The data of a node's replicas while none of them runs. All methods block. */
 public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
-    /**
-     * A replica once it has applied its whole log, committed or not.
-     *
-     * @param lastMillis the time of its last write; 0 if there was none
-     */
-    public record End(SlotRange slots, long lastIndex, long lastMillis) {}
-
     /** The partitions of which the journal has a binlog of this node. */
     public Set<PartitionId> withBinlogs() {
         String prefix = ReplicaLog.persistenceIdPrefix(self);
@@ -56,24 +52,26 @@ public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
      *
      * @param initialSlots the slots of a partition before its first entry; empty if the partition is not of interest
      */
-    public Map<PartitionId, End> ends(Function<PartitionId, Optional<SlotRange>> initialSlots) {
+    public Map<PartitionId, ReplicaEnd> ends(Function<PartitionId, Optional<SlotRange>> initialSlots) {
         var ids = new TreeSet<>(withBinlogs());
         ids.addAll(store.partitions());
-        var ends = new TreeMap<PartitionId, End>();
+        var ends = new TreeMap<PartitionId, ReplicaEnd>();
         // In the order of ids, so that a child's own data replaces what its parent's log says of it.
         ids.forEach(id -> initialSlots.apply(id).ifPresent(slots -> addEnd(id, slots, ends)));
         return ends;
     }
 
-    private void addEnd(PartitionId id, SlotRange initialSlots, Map<PartitionId, End> ends) {
+    private void addEnd(PartitionId id, SlotRange initialSlots, Map<PartitionId, ReplicaEnd> ends) {
         var applied = store.find(id).map(ReplicaStore::applyState).orElse(ApplyStateRecord.getDefaultInstance());
         if (applied.getLeaving()) {
             return;
         }
-        var end = new End(
+        var end = new ReplicaEnd(
                 applied.getAppliedIndex() > 0 ? SlotRanges.of(applied) : initialSlots,
+                new Term(applied.getAppliedTerm()),
                 applied.getAppliedIndex(),
-                applied.getTimestampMillis());
+                applied.getTimestampMillis(),
+                Membership.NONE);
         BinlogState state = binlogs.replay(ReplicaLog.persistenceId(self, id));
         var log = state.durable().log();
         var index = new LogIndex(applied.getAppliedIndex());
@@ -100,19 +98,26 @@ public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
         return entries;
     }
 
-    private static End after(Entry entry, PartitionId id, End before, Map<PartitionId, End> children) {
+    /**
+     * The end of a replica after one more entry. The replica keeps the membership of {@code before}.
+     *
+     * @param children gets the child that the entry splits off
+     */
+    static ReplicaEnd after(Entry entry, PartitionId id, ReplicaEnd before, Map<PartitionId, ReplicaEnd> children) {
         long index = entry.index().value();
         if (!(entry.command() instanceof Command.Data data)) {
-            return new End(before.slots(), index, before.lastMillis());
+            return new ReplicaEnd(before.slots(), entry.term(), index, before.lastMillis(), before.membership());
         }
         Effects effects = EffectsCodec.decode(data.batch());
+        long millis = effects.getTimestampMillis();
         SlotRange slots = before.slots();
         if (effects.hasSplit()) {
             SlotRange departing = SlotRanges.decode(effects.getSplit().getSlots());
             children.put(
-                    id.sibling(effects.getSplit().getChild()), new End(departing, index, effects.getTimestampMillis()));
+                    id.sibling(effects.getSplit().getChild()),
+                    new ReplicaEnd(departing, entry.term(), index, millis, before.membership()));
             slots = new SlotRange(slots.first(), departing.first() - 1);
         }
-        return new End(slots, index, effects.getTimestampMillis());
+        return new ReplicaEnd(slots, entry.term(), index, millis, before.membership());
     }
 }

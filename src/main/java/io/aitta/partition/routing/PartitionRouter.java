@@ -406,23 +406,25 @@ public final class PartitionRouter implements PartitionAccess {
         if (local != null && isWorking(self)) {
             return Optional.of(self);
         }
-        return otherHolder(partition).or(() -> Optional.of(self).filter(placements.holdersOf(partition)::contains));
+        var holders = placements.holdersOf(partition);
+        return firstOther(holders).or(() -> Optional.of(self).filter(holders::contains));
     }
 
     /**
      * Chooses the node for a read. It is this node if the replica here will soon have applied what the session has seen. A read
-     * that need not be fresh goes to any reachable node.
+     * that need not be fresh goes to the nearest reachable node.
      */
     private Optional<NodeId> routeRead(PartitionId partition, ReadLevel level) {
         var local = replicas.get(partition);
         if (local != null && local.isAboutToReach(level) && isWorking(self)) {
             return Optional.of(self);
         }
-        return ReadLevel.EVENTUAL.equals(level) ? otherHolder(partition).or(() -> route(partition)) : route(partition);
+        return ReadLevel.EVENTUAL.equals(level) ? firstOther(placements.nearestHoldersOf(partition, self)).or(() -> route(partition))
+                : route(partition);
     }
 
-    private Optional<NodeId> otherHolder(PartitionId partition) {
-        return placements.holdersOf(partition).stream()
+    private Optional<NodeId> firstOther(List<NodeId> holders) {
+        return holders.stream()
                 .filter(node -> !node.equals(self) && calls.isReachable(node))
                 .findFirst();
     }

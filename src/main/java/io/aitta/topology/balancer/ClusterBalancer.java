@@ -32,8 +32,10 @@ final class ClusterBalancer {
         beyond = new double[nodes.count()];
         for (TablePlan table : tables) {
             if (!table.table().isMeta()) {
-                table.holdings().forEach(holding -> holding.voters().forEach(node -> beyond[node]++));
                 TableShares shares = table.shares();
+                // A voter outside the table's voter zones has no share to compare it with.
+                table.holdings().forEach(holding -> holding.voters()
+                        .forEach(node -> beyond[node] += holding.isInVoterZones(node) ? 1 : 0));
                 for (int carrier = 0; carrier < shares.carriers().size(); carrier++) {
                     beyond[shares.carriers().get(carrier)] -= shares.shares()[carrier];
                 }
@@ -103,7 +105,9 @@ final class ClusterBalancer {
     private static boolean staysBalanced(TableShares shares, int partition, int[] held, int from, int to) {
         int giver = shares.carrier(from);
         int taker = shares.carrier(to);
-        if (held[from] <= WeightedShares.floor(shares.shares()[giver])
+        if (giver < 0
+                || taker < 0
+                || held[from] <= WeightedShares.floor(shares.shares()[giver])
                 || held[to] >= WeightedShares.ceiling(shares.shares()[taker])) {
             return false;
         }

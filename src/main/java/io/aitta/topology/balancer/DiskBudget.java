@@ -19,7 +19,7 @@ public final class DiskBudget {
     public DiskBudget(DiskCapacity capacity, Topology topology) {
         this.capacity = capacity;
         for (Move move : topology.moves().inProgress()) {
-            move.to().ifPresent(to -> reserve(move.partition(), to));
+            move.to().filter(to -> !move.promotes()).ifPresent(to -> reserve(move.partition(), to));
         }
     }
 
@@ -35,11 +35,13 @@ public final class DiskBudget {
 
     /** Always true for a move that only removes a replica. */
     public boolean fits(PlannedMove move) {
-        return move.to().map(to -> fits(move.partition(), to)).orElse(true);
+        return move.to()
+                .map(to -> move.promotes() ? !capacity.isFull(to) : fits(move.partition(), to))
+                .orElse(true);
     }
 
     public void reserve(PlannedMove move) {
-        move.to().ifPresent(to -> reserve(move.partition(), to));
+        move.to().filter(to -> !move.promotes()).ifPresent(to -> reserve(move.partition(), to));
     }
 
     private void reserve(PartitionId partition, NodeId node) {

@@ -55,11 +55,11 @@ final class DrainFeasibility {
      */
     List<UnmovableReplicas> on(NodeId node) {
         int position = nodes.position(node);
-        String zone = topology.node(node).orElseThrow().zone();
         var found = new LinkedHashMap<List<Object>, UnmovableReplicas>();
         for (PartitionInfo partition : topology.partitionsOn(node)) {
             TableInfo table = topology.table(partition.id().table()).orElseThrow();
             ProjectedPartition holding = holding(table, partition);
+            String zone = holding.learnerGroupOf(position);
             boolean isVoter = holding.voters().contains(position);
             boolean isLearner =
                     holding.learners().contains(position) && table.learners().containsKey(zone);
@@ -81,8 +81,7 @@ final class DrainFeasibility {
     }
 
     private ProjectedPartition holding(TableInfo table, PartitionInfo partition) {
-        return ProjectedPartition.of(
-                partition, inProgress.get(partition.id()), table.replicasWantedOf(partition), nodes);
+        return ProjectedPartition.of(table, partition, inProgress.get(partition.id()), nodes);
     }
 
     private UnmovableReplicas ofVoters(TableInfo table, ProjectedPartition holding) {
@@ -106,7 +105,7 @@ final class DrainFeasibility {
         int present = 0;
         int places = 0;
         for (int node = 0; node < nodes.count(); node++) {
-            if (nodes.zoneOf(node) == nodes.zone(zone) && !holding.voters().contains(node)) {
+            if (holding.learnerGroupOf(node).equals(zone) && !holding.voters().contains(node)) {
                 boolean isLearner = holding.learners().contains(node);
                 present += isLearner && !nodes.isLost(node) ? 1 : 0;
                 places += canHave(node, isLearner) ? 1 : 0;

@@ -14,7 +14,7 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Balances learners within each zone, moving them from the most loaded nodes to the least loaded, relative to weight.
+ * Balances learners within each zone or region, moving them from the most loaded nodes to the least loaded, relative to weight.
  * Each move reduces the sum of squared loads divided by weights, so the algorithm terminates. The number of moves is
  * small, but not always minimal.
  */
@@ -61,7 +61,7 @@ final class LearnerBalancer {
         for (ProjectedPartition holding : movable.get(from)) {
             Optional<Integer> to = taken.contains(holding.id())
                     ? Optional.empty()
-                    : repair.nodeForLearner(holding, List.of(), nodes.zoneOf(from));
+                    : repair.nodeForLearner(holding, List.of(), holding.learnerGroupOf(from));
             if (to.filter(node -> load.isEvenerAt(node, from)).isPresent()) {
                 taken.add(holding.id());
                 return Optional.of(repair.replaceLearner(holding, from, to.get(), MOVE_CAUSE_BALANCE));

@@ -1,5 +1,6 @@
 package io.aitta.topology.balancer;
 
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PlannedMove;
@@ -16,7 +17,6 @@ import java.util.TreeMap;
 final class PlanNodes {
     private final List<NodeInfo> infos;
     private final Map<NodeId, Integer> positions = new HashMap<>();
-    private final Map<String, Integer> zones = new TreeMap<>();
     private final int[] zoneOf;
     private final int[] weights;
     private final boolean[] up;
@@ -25,10 +25,12 @@ final class PlanNodes {
     private final int[] carried;
     private final DiskCapacity capacity;
     private final DiskBudget budget;
+    private final boolean promotesInPlace;
     private boolean hasLackedSpace;
 
     PlanNodes(Topology topology, Planner.Conditions conditions) {
         infos = List.copyOf(topology.nodes());
+        promotesInPlace = Feature.REGIONS.isEnabledAt(topology.clusterVersion());
         capacity = conditions.capacity();
         budget = new DiskBudget(capacity, topology);
         int count = infos.size();
@@ -37,6 +39,7 @@ final class PlanNodes {
         up = new boolean[count];
         lost = new boolean[count];
         carried = new int[count];
+        var zones = new TreeMap<String, Integer>();
         infos.forEach(node -> zones.putIfAbsent(node.zone(), 0));
         int number = 0;
         for (Map.Entry<String, Integer> zone : zones.entrySet()) {
@@ -68,9 +71,13 @@ final class PlanNodes {
         return zoneOf[node];
     }
 
-    /** The position of a zone; -1 if it has no node. */
-    int zone(String name) {
-        return zones.getOrDefault(name, -1);
+    String zoneName(int node) {
+        return infos.get(node).zone();
+    }
+
+    /** Whether a learner can become a voter with its data. Otherwise it is removed, and the voter gets a snapshot. */
+    boolean promotesInPlace() {
+        return promotesInPlace;
     }
 
     int weight(int node) {
@@ -112,7 +119,9 @@ final class PlanNodes {
 
     /** Whether the node has the disk space for a replica of the partition, after all moves that are planned so far. */
     boolean hasSpaceFor(ProjectedPartition holding, int node) {
-        boolean fits = budget.fits(holding.id(), id(node));
+        boolean fits = holding.learners().contains(node) && promotesInPlace
+                ? !isDiskFull(node)
+                : budget.fits(holding.id(), id(node));
         hasLackedSpace |= !fits;
         return fits;
     }

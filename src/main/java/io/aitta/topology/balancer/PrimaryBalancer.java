@@ -82,6 +82,7 @@ final class PrimaryBalancer {
                 && nodes.isUp(node)
                 && !nodes.isDraining(node)
                 && database.voters().contains(node)
+                && database.mayBePreferred(node)
                 && database.info().voters().contains(nodes.id(node))) {
             prefer(database, node);
         }
@@ -96,6 +97,7 @@ final class PrimaryBalancer {
                 .map(nodes::position)
                 .filter(holding.voters()::contains)
                 .filter(node -> nodes.isUp(node) && !nodes.isDraining(node) && !holding.isLeaving(node))
+                .filter(holding::mayBePreferred)
                 .min(Comparator.comparingDouble(node -> (led[node] + 1.0) / nodes.weight(node)))
                 .ifPresent(node -> prefer(holding, node));
     }
@@ -117,7 +119,7 @@ final class PrimaryBalancer {
         double[] own = ownShares(places);
         double[] claims = new double[nodes.count()];
         for (int partition = 0; partition < places.length; partition++) {
-            open[partition] = !nodes.isCarrier(movable.get(partition).voters().get(0));
+            open[partition] = places[partition][0] != movable.get(partition).voters().get(0);
             claims[places[partition][0]] += open[partition] ? 0 : 1;
         }
         for (int node = 0; node < claims.length; node++) {
@@ -132,12 +134,14 @@ final class PrimaryBalancer {
     }
 
     /**
-     * The carriers that can be primary: the current preferred primary, and voters that are up. Empty if there are none.
+     * The carriers that can be primary: the current preferred primary, and voters that are up, as far as the table's
+     * zones allow. Empty if there are none.
      */
     private int[] places(ProjectedPartition holding) {
         int first = holding.voters().get(0);
         return holding.voters().stream()
                 .filter(node -> nodes.isCarrier(node) && (node == first || nodes.isUp(node)))
+                .filter(holding::mayBePreferred)
                 .mapToInt(Integer::intValue)
                 .toArray();
     }

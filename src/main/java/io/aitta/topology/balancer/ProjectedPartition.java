@@ -4,8 +4,11 @@ import io.aitta.common.PartitionId;
 import io.aitta.topology.Move;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.TableInfo;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
 
 /**
@@ -16,15 +19,61 @@ import java.util.stream.IntStream;
  * @param voters in order of preference; this order may be changed
  */
 record ProjectedPartition(
-        PartitionInfo info, Move move, int wanted, PlanNodes nodes, List<Integer> voters, List<Integer> learners) {
-    static ProjectedPartition of(PartitionInfo info, Move move, int wanted, PlanNodes nodes) {
-        var holding = new ProjectedPartition(info, move, wanted, nodes, new ArrayList<>(), new ArrayList<>());
+        TableInfo table,
+        PartitionInfo info,
+        Move move,
+        int wanted,
+        PlanNodes nodes,
+        List<Integer> voters,
+        List<Integer> learners) {
+    static ProjectedPartition of(TableInfo table, PartitionInfo info, Move move, PlanNodes nodes) {
+        var holding = new ProjectedPartition(
+                table, info, move, table.replicasWantedOf(info), nodes, new ArrayList<>(), new ArrayList<>());
         PartitionInfo after = move == null ? info : move.ended(info, !move.cancelling());
         for (ReplicaInfo replica : after.replicas()) {
             var alike = replica.role() == ReplicaInfo.Role.VOTER ? holding.voters : holding.learners;
             alike.add(nodes.position(replica.node()));
         }
+        holding.voters.sort(Comparator.comparingInt(holding.electionRank()));
         return holding;
+    }
+
+    private ToIntFunction<Integer> electionRank() {
+        return table.electionRank(voters, nodes::zoneName);
+    }
+
+    /** Whether the table's zones prefer no other voter to this one as primary. */
+    boolean mayBePreferred(int voter) {
+        ToIntFunction<Integer> rank = electionRank();
+        return voters.stream().noneMatch(other -> rank.applyAsInt(other) < rank.applyAsInt(voter));
+    }
+
+    boolean isInVoterZones(int node) {
+        return table.isVoterZone(nodes.zoneName(node));
+    }
+
+    /** The {@link TableInfo#learnerGroupOf} the node's zone. */
+    String learnerGroupOf(int node) {
+        return table.learnerGroupOf(nodes.zoneName(node));
+    }
+
+    long learnersIn(String group) {
+        return learners.stream()
+                .filter(learner -> learnerGroupOf(learner).equals(group))
+                .count();
+    }
+
+    /** Whether the partition has more learners than the table wants in the zone or region of this one. */
+    boolean isNeedless(int learner) {
+        if (info.keepsLearners() && !nodes.isDraining(learner) && !nodes.isLost(learner)) {
+            return false;
+        }
+        return learnersIn(learnerGroupOf(learner)) > table.learnersWantedIn(nodes.zoneName(learner));
+    }
+
+    /** Whether the node has a learner that can become a voter, and that the table does not need as a learner. */
+    boolean hasSpareLearnerOn(int node) {
+        return nodes.promotesInPlace() && learners.contains(node) && isNeedless(node);
     }
 
     PartitionId id() {

@@ -4,6 +4,7 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_EXCESS;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_ZONE;
 
 import io.aitta.proto.v1.MoveCause;
 import io.aitta.topology.PlannedMove;
@@ -11,15 +12,18 @@ import io.aitta.topology.ReplicaInfo.Role;
 import io.aitta.topology.TableInfo;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.function.IntPredicate;
 
 /**
  * Plans the moves that a partition needs even if its table is not being balanced: it replaces lost replicas, adds
- * missing ones, moves those on draining nodes, and removes surplus ones. It plans one move at a time, the most urgent
+ * missing ones, moves those on draining nodes, removes surplus ones, and brings voters into their zones.
+ * It plans one move at a time, the most urgent
  * one. If a majority of the partition is down, nothing can be done.
  *
- * <p>A node with a learner of the partition cannot get a voter of it. If there is no other node, the learner is removed
+ * <p>A voter goes outside the table's voter zones only if no node in them can take it, and returns when one can.
+ *
+ * <p>A learner that the table wants becomes a voter only if there is no other node. Before cluster version 2, it is removed
  * first. Voters have priority over learners in everything, because otherwise the learner would be added again
  * immediately.
  *
@@ -41,7 +45,8 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         Optional<PlannedMove> ofVoters = repair(holding, target)
                 .or(() -> fill(holding, target))
                 .or(() -> drain(holding, target))
-                .or(() -> trim(holding, target));
+                .or(() -> trim(holding, target))
+                .or(() -> relocate(holding, target));
         if (ofVoters.isPresent()
                 || table.learners().isEmpty() && holding.learners().isEmpty()) {
             return ofVoters;
@@ -50,6 +55,28 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 .or(() -> fillLearners(holding, target))
                 .or(() -> drainLearners(holding, target))
                 .or(() -> trimLearners(holding));
+    }
+
+    /**
+     * Spares a move of a voter the copying of data where it can: a learner on the target is promoted, and the former voter
+     * stays as a learner if the table lacks one there.
+     */
+    PlannedMove inPlace(ProjectedPartition holding, PlannedMove move) {
+        if (!nodes.promotesInPlace() || move.to().isEmpty() || move.role() != Role.VOTER) {
+            return move;
+        }
+        int to = nodes.position(move.to().get());
+        boolean promotes = holding.learners().contains(to);
+        boolean demotes = move.from()
+                .map(nodes::position)
+                .filter(from -> nodes.mayGet(from) && !holding.info().keepsLearners())
+                .filter(from -> {
+                    String group = holding.learnerGroupOf(from);
+                    int leaving = promotes && holding.learnerGroupOf(to).equals(group) ? 1 : 0;
+                    return holding.learnersIn(group) - leaving < table.learnersWantedIn(nodes.zoneName(from));
+                })
+                .isPresent();
+        return move.inPlace(promotes, demotes);
     }
 
     // ---- voters ---------------------------------------------------------------------------------------------------
@@ -90,7 +117,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         }
         int have = holding.voters().size();
         for (int node = 0; node < nodes.count(); node++) {
-            have += canGet(holding, node) ? 1 : 0;
+            have += canGet(holding, node) || nodes.mayGet(node) && isPromotable(holding, node) ? 1 : 0;
         }
         return odd(Math.min(holding.wanted(), have));
     }
@@ -128,14 +155,54 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 : evictLearner(holding, cause);
     }
 
+    /** Replaces a voter outside the voter zones. The preferred primary goes last, when a majority is there already. */
+    private Optional<PlannedMove> relocate(ProjectedPartition holding, List<Integer> target) {
+        return holding.voters().stream()
+                .filter(voter -> !holding.isInVoterZones(voter))
+                // As for balancing, a move could do harm while another voter is down.
+                .filter(voter -> holding.voters().stream().allMatch(other -> other.equals(voter) || nodes.isUp(other)))
+                .reduce((earlier, later) -> later)
+                .flatMap(from -> {
+                    int to = nodeForVoter(holding, target, from, holding::isInVoterZones);
+                    return to < 0
+                            ? Optional.empty()
+                            : Optional.of(
+                                    PlannedMove.replace(holding.id(), nodes.id(from), nodes.id(to), MOVE_CAUSE_ZONE));
+                });
+    }
+
     private int nodeForVoter(ProjectedPartition holding, List<Integer> target, int leaving) {
-        int replacement = leaving < 0 ? -1 : nodes.replacementOf(leaving);
-        int best = load.bestFor(holding, leaving, target::contains);
+        int inZones = nodeForVoter(holding, target, leaving, holding::isInVoterZones);
+        return inZones >= 0 || table.voterZones().isEmpty()
+                ? inZones
+                : nodeForVoter(holding, target, leaving, any -> true);
+    }
+
+    private int nodeForVoter(ProjectedPartition holding, List<Integer> target, int leaving, IntPredicate allowed) {
+        int free = freeNode(
+                holding,
+                target,
+                leaving,
+                node -> allowed.test(node) && (!holding.isHeldBy(node) || holding.hasSpareLearnerOn(node)));
+        return free >= 0
+                ? free
+                : load.bestFor(holding, leaving, node -> allowed.test(node) && isPromotable(holding, node));
+    }
+
+    private boolean isPromotable(ProjectedPartition holding, int node) {
+        return nodes.promotesInPlace() && holding.learners().contains(node) && !nodes.isDiskFull(node);
+    }
+
+    /** The best of the free nodes: one of the target placement, or the replacement of a draining node, or else any. */
+    private int freeNode(ProjectedPartition holding, List<Integer> target, int leaving, IntPredicate isFree) {
+        int named = leaving < 0 ? -1 : nodes.replacementOf(leaving);
+        int replacement = named >= 0 && isFree.test(named) ? named : -1;
+        int best = load.bestFor(holding, leaving, isFree.and(target::contains));
         if (best >= 0) {
             boolean both = target.contains(replacement) && canGet(holding, replacement);
             return both ? replacement : best;
         }
-        best = load.bestFor(holding, leaving, any -> true);
+        best = load.bestFor(holding, leaving, isFree);
         boolean asGood = replacement >= 0
                 && canGet(holding, replacement)
                 && holding.votersIn(nodes.zoneOf(replacement), leaving)
@@ -165,6 +232,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         // On a tie, remove the least preferred voter.
         Comparator<Integer> byUse = Comparator.<Integer, Boolean>comparing(node -> !nodes.isLost(node))
                 .thenComparing(node -> !nodes.isDraining(node))
+                .thenComparing(holding::isInVoterZones)
                 .thenComparing(node -> nodes.weight(node) > 0)
                 .thenComparing(node -> target.isEmpty() || target.contains(node))
                 .thenComparing(node -> -holding.votersIn(nodes.zoneOf(node), -1))
@@ -195,8 +263,8 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
             if (!nodes.isLost(learner)) {
                 continue;
             }
-            boolean needless = isNeedless(holding, learner) || nodes.hasLostDisk(learner);
-            Optional<Integer> to = needless ? Optional.empty() : nodeForLearner(holding, target, nodes.zoneOf(learner));
+            boolean needless = holding.isNeedless(learner) || nodes.hasLostDisk(learner);
+            Optional<Integer> to = needless ? Optional.empty() : nodeForLearner(holding, target, holding.learnerGroupOf(learner));
             if (to.isPresent()) {
                 return Optional.of(replaceLearner(holding, learner, to.get(), MOVE_CAUSE_REPAIR));
             }
@@ -212,32 +280,37 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
             return Optional.empty();
         }
         return table.learners().entrySet().stream()
-                .filter(wanted -> learnersIn(holding, nodes.zone(wanted.getKey())) < wanted.getValue())
-                .flatMap(wanted -> nodeForLearner(holding, target, nodes.zone(wanted.getKey())).stream())
+                .filter(wanted -> holding.learnersIn(wanted.getKey()) < wanted.getValue())
+                .flatMap(wanted -> nodeForLearner(holding, target, wanted.getKey()).stream())
                 .findFirst()
                 .map(to -> PlannedMove.add(holding.id(), nodes.id(to), Role.LEARNER, MOVE_CAUSE_FILL));
     }
 
     private Optional<PlannedMove> drainLearners(ProjectedPartition holding, List<Integer> target) {
         return holding.learners().stream()
-                .filter(learner -> nodes.isDraining(learner) && !isNeedless(holding, learner))
-                .flatMap(learner -> nodeForLearner(holding, target, nodes.zoneOf(learner)).stream()
+                .filter(learner -> nodes.isDraining(learner) && !holding.isNeedless(learner))
+                .flatMap(learner -> nodeForLearner(holding, target, holding.learnerGroupOf(learner)).stream()
                         .map(to -> replaceLearner(holding, learner, to, MOVE_CAUSE_DRAIN)))
                 .findFirst();
     }
 
     private Optional<PlannedMove> trimLearners(ProjectedPartition holding) {
         return holding.learners().stream()
-                .filter(learner -> isNeedless(holding, learner))
+                .filter(learner -> holding.isNeedless(learner) && !awaitsPromotion(holding, learner))
                 .min(Comparator.<Integer, Boolean>comparing(node -> !nodes.isDraining(node))
                         .thenComparing(node -> nodes.weight(node) > 0)
                         .thenComparing((one, other) -> load.compareFilled(other, one, 0)))
                 .map(learner -> remove(holding, learner, MOVE_CAUSE_EXCESS));
     }
 
-    /** The best node in a zone for a learner. Excludes nodes that get a voter in the target placement. */
-    Optional<Integer> nodeForLearner(ProjectedPartition holding, List<Integer> target, int zone) {
-        int best = load.bestFor(holding, -1, node -> nodes.zoneOf(node) == zone && !target.contains(node));
+    /** The best node in a zone or region for a learner. Excludes nodes that get a voter in the target placement. */
+    Optional<Integer> nodeForLearner(ProjectedPartition holding, List<Integer> target, String group) {
+        int best = load.bestFor(
+                holding,
+                -1,
+                node -> !holding.isHeldBy(node)
+                        && holding.learnerGroupOf(node).equals(group)
+                        && !target.contains(node));
         return best < 0 ? Optional.empty() : Optional.of(best);
     }
 
@@ -246,22 +319,11 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 holding.id(), Optional.of(nodes.id(to)), Optional.of(nodes.id(from)), Role.LEARNER, cause);
     }
 
-    private boolean isNeedless(ProjectedPartition holding, int learner) {
-        if (holding.info().keepsLearners() && !nodes.isDraining(learner) && !nodes.isLost(learner)) {
-            return false;
-        }
-        int zone = nodes.zoneOf(learner);
-        int wanted = table.learners().entrySet().stream()
-                .filter(ofZone -> nodes.zone(ofZone.getKey()) == zone)
-                .mapToInt(Map.Entry::getValue)
-                .sum();
-        return learnersIn(holding, zone) > wanted;
-    }
-
-    private long learnersIn(ProjectedPartition holding, int zone) {
-        return holding.learners().stream()
-                .filter(learner -> nodes.zoneOf(learner) == zone)
-                .count();
+    /** Whether the learner will replace a voter outside the voter zones, as soon as the nodes are up. */
+    private boolean awaitsPromotion(ProjectedPartition holding, int learner) {
+        return nodes.isCarrier(learner)
+                && holding.isInVoterZones(learner)
+                && !holding.voters().stream().allMatch(holding::isInVoterZones);
     }
 
     private PlannedMove remove(ProjectedPartition holding, int from, MoveCause cause) {

@@ -20,17 +20,18 @@ final class TableLoad {
     /** Also reserves the disk space for the move. */
     void apply(PlannedMove move) {
         nodes.reserveSpace(move);
-        move.to().ifPresent(id -> replicas[nodes.position(id)]++);
-        move.from().ifPresent(id -> replicas[nodes.position(id)]--);
+        move.to().filter(id -> !move.promotes()).ifPresent(id -> replicas[nodes.position(id)]++);
+        move.from().filter(id -> !move.demotes()).ifPresent(id -> replicas[nodes.position(id)]--);
     }
 
     /**
      * Chooses the node for another voter of the partition: the one in the zone with the fewest voters of the partition.
-     * Among these, the one with the fewest replicas of the table in relation to its weight, and then of all tables.
+     * Among these, one with a learner, which has the data already. Then the one with the fewest replicas of the table in
+     * relation to its weight, and then of all tables.
      *
      * @param leaving a voter that does not count; -1: all count
-     * @param allowed a further condition for the node; it is only called for nodes that may get replicas and do not
-     *     hold the partition
+     * @param allowed a further condition for the node; it is only called for nodes that may get replicas and have no
+     *     voter of the partition
      * @return the node's position; -1 if there is none
      */
     int bestFor(ProjectedPartition holding, int leaving, IntPredicate allowed) {
@@ -38,18 +39,23 @@ final class TableLoad {
         int bestInZone = 0;
         for (int node = 0; node < replicas.length; node++) {
             if (!nodes.mayGet(node)
-                    || holding.isHeldBy(node)
+                    || holding.voters().contains(node)
                     || !allowed.test(node)
                     || !nodes.hasSpaceFor(holding, node)) {
                 continue;
             }
             int inZone = holding.votersIn(nodes.zoneOf(node), leaving);
-            if (best < 0 || inZone < bestInZone || inZone == bestInZone && compareFilled(node, best, 1) < 0) {
+            if (best < 0 || inZone < bestInZone || inZone == bestInZone && isBetter(holding, node, best)) {
                 best = node;
                 bestInZone = inZone;
             }
         }
         return best;
+    }
+
+    private boolean isBetter(ProjectedPartition holding, int node, int other) {
+        boolean hasData = holding.isHeldBy(node);
+        return hasData != holding.isHeldBy(other) ? hasData : compareFilled(node, other, 1) < 0;
     }
 
     /**

@@ -28,8 +28,7 @@ final class TablePlan {
         this.nodes = nodes;
         balancing = table.balanceDue() && !topology.moves().balancingPaused();
         for (PartitionInfo partition : topology.partitionsOf(table.name())) {
-            int wanted = table.replicasWantedOf(partition);
-            var holding = ProjectedPartition.of(partition, inProgress.get(partition.id()), wanted, nodes);
+            var holding = ProjectedPartition.of(table, partition, inProgress.get(partition.id()), nodes);
             holding.voters().forEach(node -> nodes.carryMore(node, 1));
             holdings.add(holding);
         }
@@ -81,6 +80,7 @@ final class TablePlan {
             List<Integer> target = balance.map(all -> all.target(partition)).orElse(List.of());
             repair.moveFor(holding, target)
                     .or(() -> balance.flatMap(all -> all.moveFor(partition)))
+                    .map(move -> repair.inPlace(holding, move))
                     .ifPresent(move -> {
                         moves.add(move);
                         load.apply(move);

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 
 /**
  * Computes how many voters of a table each node should have: in proportion to the weights, if the zones allow this.
- * Only carriers count: the nodes that should have replicas. They include nodes that are temporarily down, because these
+ * Only carriers count: the nodes in the table's voter zones that should have replicas. They include nodes that are temporarily down, because these
  * are expected back.
  *
  * <p>For {@code _meta}, weights do not count: it is small, and a node that carries no tables may keep it.
@@ -32,7 +32,7 @@ final class TableShares {
         this.holdings = holdings;
         this.nodes = nodes;
         for (int node = 0; node < nodes.count(); node++) {
-            if (nodes.isCarrier(node) || keepsMeta(node)) {
+            if ((nodes.isCarrier(node) || keepsMeta(node)) && table.isVoterZone(nodes.zoneName(node))) {
                 carriers.add(node);
             }
         }

@@ -48,6 +48,11 @@ final class VoterBalancer {
                     free[partition][shares.carrier(replacement)] = true;
                 }
             }
+            for (int learner : holdings.get(partition).learners()) {
+                if (shares.carrier(learner) >= 0 && holdings.get(partition).hasSpareLearnerOn(learner)) {
+                    free[partition][shares.carrier(learner)] = true;
+                }
+            }
             least[partition] = shares.zoneLeast(partition);
             most[partition] = shares.zoneMost(partition);
         }
@@ -92,8 +97,9 @@ final class VoterBalancer {
     }
 
     private PlannedMove move(ProjectedPartition holding, int partition, int from, int to) {
-        MoveCause cause = shares.hasZonesRight(partition) ? MOVE_CAUSE_BALANCE : MOVE_CAUSE_ZONE;
-        return holding.learners().contains(to)
+        MoveCause cause =
+                shares.hasZonesRight(partition) && holding.isInVoterZones(from) ? MOVE_CAUSE_BALANCE : MOVE_CAUSE_ZONE;
+        return holding.learners().contains(to) && !nodes.promotesInPlace()
                 ? PlannedMove.remove(holding.id(), nodes.id(to), cause)
                 : PlannedMove.replace(holding.id(), nodes.id(from), nodes.id(to), cause);
     }

@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Regions;
 import io.aitta.topology.Topology;
 import java.util.Collection;
 import java.util.HashSet;
@@ -55,13 +56,18 @@ public final class DowningRule {
     /**
      * Whether one side of a network partition may remove the other. It may if it has a majority of the topology's
      * nodes, or at least half of the members together with a majority of the voters of {@code _meta}. Nodes that the
-     * topology does not know yet do not count, or they could turn a minority into a majority.
+     * topology does not know yet do not count, or they could turn a minority into a majority. Nor do the
+     * {@link Regions#distantNodes}.
      *
      * @param here the nodes on this side, including those that wait to join
      * @param members the full members of the Pekko cluster on both sides
      */
     public static boolean hasQuorum(Set<NodeId> here, Set<NodeId> members, Topology topology) {
-        List<NodeId> known = topology.nodes().stream().map(NodeInfo::id).toList();
+        Set<NodeId> distant = new Regions(topology).distantNodes();
+        List<NodeId> known = topology.nodes().stream()
+                .map(NodeInfo::id)
+                .filter(node -> !distant.contains(node))
+                .toList();
         if (known.isEmpty()) {
             return isMajority(here, members);
         }

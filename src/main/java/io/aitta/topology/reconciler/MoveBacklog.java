@@ -147,10 +147,7 @@ final class MoveBacklog {
     }
 
     private static boolean fits(PlannedMove planned, Topology topology) {
-        return topology.partition(planned.partition())
-                .filter(held -> planned.to().map(to -> !held.isHeldBy(to)).orElse(true))
-                .filter(held -> planned.from().map(held::isHeldBy).orElse(true))
-                .isPresent();
+        return topology.partition(planned.partition()).filter(planned::fits).isPresent();
     }
 
     int size() {

@@ -89,7 +89,9 @@ final class MoveDriver {
                         ? last
                         : new Seen(move, now.topology().epoch()));
         PartitionReport latest = now.report(move.partition());
-        PartitionReport report = latest == null || present.epoch.isNewerThan(latest.epoch()) ? null : latest;
+        // A forced recovery would undo any change of the members.
+        PartitionReport report =
+                latest == null || present.epoch.isNewerThan(latest.epoch()) || partition.recovering() ? null : latest;
         String reasonToCancel = move.cancelling() ? "" : reasonToCancel(move, partition, now);
         if (!reasonToCancel.isEmpty() && (report == null || MoveSteps.canBeCancelled(move, report))) {
             cancelReasons.put(move.id(), reasonToCancel);
@@ -159,6 +161,8 @@ final class MoveDriver {
             ends.add(explained(move, over.end(), now.times()));
         } else if (next instanceof MoveSteps.Next.Tell tell) {
             boolean isFutile = tell.command() instanceof ReplicaCommand.AddLearner add
+                    && !move.cancelling()
+                    && move.to().equals(Optional.of(add.learner()))
                     && !now.times().isUp(add.learner());
             if (!isFutile) {
                 now.submit(tell.command());
@@ -195,8 +199,10 @@ final class MoveDriver {
     }
 
     private void slowDown(Move move, PartitionReport report, ReconcileContext now) {
+        // A replica that stays a learner may be far away, and must never slow a write.
         boolean isLagging = report.serving()
                 && !move.cancelling()
+                && move.role() == ReplicaInfo.Role.VOTER
                 && move.to()
                         .filter(report.membership()::isLearner)
                         .map(report.peers()::get)

@@ -30,6 +30,10 @@ import java.util.Optional;
  * A replica is removed only when its successor has the data and can be reached. A voter is removed only if a majority
  * of the remaining voters are working. A new replica that should remain a learner is never promoted.
  *
+ * <p>A voter becomes a learner in two changes: it leaves the group, and is added again. The topology lists it all the time,
+ * so it keeps its data. A single change would reach the voter before it is committed. The voter could then have the longest
+ * log without being a candidate, and block elections.
+ *
  * <p>Two orchestrators may work at the same time, and commands may arrive late. So the primary's node checks each
  * command against its own topology ({@link #allows}), and rejects commands for finished moves.
  */
@@ -77,16 +81,31 @@ public final class MoveSteps {
     public static boolean canBeCancelled(Move move, PartitionReport report) {
         boolean isPrimary = move.to().filter(report.primary()::equals).isPresent();
         Membership members = report.membership();
-        boolean isOut = move.from().filter(from -> !members.contains(from)).isPresent();
+        boolean isOut = move.from().filter(from -> !hasFormerRole(from, move, members)).isPresent();
         boolean isIn = move.to()
                 .map(to -> members.isVoter(to) || move.role() == ReplicaInfo.Role.LEARNER && members.contains(to))
                 .orElse(true);
         return !isPrimary && !(isOut && isIn);
     }
 
+    private static boolean hasFormerRole(NodeId from, Move move, Membership members) {
+        return move.demotes() ? members.isVoter(from) : members.contains(from);
+    }
+
     private static Next cancel(Move move, PartitionReport report) {
-        Optional<NodeId> added = move.to().filter(report.membership()::contains);
-        return added.isPresent() ? remove(added.get(), report) : end(move, Outcome.CANCELLED, "");
+        Membership members = report.membership();
+        Optional<NodeId> added = move.to().filter(move.promotes() ? members::isVoter : members::contains);
+        if (added.isPresent()) {
+            return remove(added.get(), report);
+        }
+        return move.to()
+                .filter(to -> move.promotes() && !members.contains(to))
+                .map(to -> addLearner(to, report))
+                .orElseGet(() -> end(move, Outcome.CANCELLED, ""));
+    }
+
+    private static Next addLearner(NodeId node, PartitionReport report) {
+        return new Next.Tell(new ReplicaCommand.AddLearner(report.partition(), report.primary(), report.term(), node));
     }
 
     private static Next advance(Move move, PartitionReport report) {
@@ -102,17 +121,19 @@ public final class MoveSteps {
         if (members.isVoter(to) || hasReplacedLearner) {
             return Optional.empty();
         } else if (!members.isLearner(to)) {
-            return tell(new ReplicaCommand.AddLearner(report.partition(), report.primary(), report.term(), to));
+            return Optional.of(addLearner(to, report));
         }
         GroupStatus.Peer peer = report.peers().get(to);
         if (peer == null || !peer.reachable()) {
             return Optional.of(new Next.Wait("waiting for " + to));
         } else if (peer.needsSnapshot()) {
             return Optional.of(new Next.Wait("receiving a snapshot"));
+        } else if (move.role() == ReplicaInfo.Role.LEARNER
+                && (peer.caughtUp() || peer.match().isAfter(LogIndex.ZERO))) {
+            // Writes are not throttled for a learner, so a distant one may never come closer than a round trip.
+            return Optional.empty();
         } else if (!peer.caughtUp()) {
             return Optional.of(new Next.Wait("catching up"));
-        } else if (move.role() == ReplicaInfo.Role.LEARNER) {
-            return Optional.empty();
         }
         return report.hasMajorityOf(members.promoted(to))
                 ? tell(new ReplicaCommand.Promote(report.partition(), report.primary(), report.term(), to))
@@ -120,9 +141,12 @@ public final class MoveSteps {
     }
 
     private static Next nextForOldReplica(Move move, PartitionReport report) {
-        Optional<NodeId> leaving = move.from().filter(report.membership()::contains);
+        Optional<NodeId> leaving = move.from().filter(from -> hasFormerRole(from, move, report.membership()));
         if (leaving.isEmpty()) {
-            return end(move, Outcome.DONE, "");
+            return move.from()
+                    .filter(from -> move.demotes() && !report.membership().contains(from))
+                    .map(from -> addLearner(from, report))
+                    .orElseGet(() -> end(move, Outcome.DONE, ""));
         }
         NodeId from = leaving.get();
         if (report.membership().voters().equals(List.of(from))) {
@@ -216,7 +240,7 @@ public final class MoveSteps {
         PartitionInfo partition = known.get();
         Move move = topology.moves().byPartition().get(command.partition());
         if (command instanceof ReplicaCommand.AddLearner add) {
-            return isAddedBy(add.learner(), move);
+            return isAddedBy(add.learner(), move) || endsAsLearner(add.learner(), move);
         } else if (command instanceof ReplicaCommand.Promote promote) {
             return isAddedBy(promote.learner(), move) && move.role() == ReplicaInfo.Role.VOTER;
         } else if (command instanceof ReplicaCommand.Remove remove) {
@@ -232,6 +256,13 @@ public final class MoveSteps {
     private static boolean isAddedBy(NodeId learner, Move move) {
         // A move that was cancelled too late runs to completion, but no longer needs a learner to be added.
         return move != null && !move.cancelling() && move.to().equals(Optional.of(learner));
+    }
+
+    /** Whether the move takes the vote from a replica that stays, or does so if it is cancelled. */
+    private static boolean endsAsLearner(NodeId node, Move move) {
+        return move != null
+                && (move.demotes() && move.from().equals(Optional.of(node))
+                        || move.promotes() && move.to().equals(Optional.of(node)));
     }
 
     private static boolean isRemovedBy(ReplicaCommand.Remove remove, Move move) {

@@ -9,6 +9,7 @@ import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -136,7 +137,7 @@ final class PrimaryTransfers {
 
     private Optional<Wanted> target(PartitionInfo partition, NodeId primary, Move move, ReconcileContext now) {
         boolean isUrgent = isLeaving(now.topology(), primary);
-        if (move != null && !isUrgent || primary.equals(partition.preferredPrimary()) && !isUrgent) {
+        if (move != null && !isUrgent || primary.equals(now.topology().preferredPrimaryOf(partition)) && !isUrgent) {
             return Optional.empty();
         }
         Optional<NodeId> best = best(partition, move, now);
@@ -151,12 +152,13 @@ final class PrimaryTransfers {
         return best.map(target -> new Wanted(partition, target, isUrgent));
     }
 
-    /** The first voter in the order of preference that is healthy and will stay. */
+    /** The first voter in the order of preference that is healthy and will stay, in the table's zones if possible. */
     private static Optional<NodeId> best(PartitionInfo partition, Move move, ReconcileContext now) {
         return partition.voters().stream()
                 .filter(now.times()::isHealthy)
                 .filter(node -> !isLeaving(now.topology(), node))
                 .filter(node -> move == null || !move.from().equals(Optional.of(node)))
+                .sorted(Comparator.comparingInt(now.topology().electionRank(partition)))
                 .findFirst();
     }
 

@@ -34,6 +34,7 @@ public final class AdminRules {
         MoveRules.addTo(this);
         SplitRules.addTo(this);
         PrimaryRules.addTo(this);
+        RegionRules.addTo(this);
         BackupRules.addTo(this);
     }
 

@@ -24,7 +24,8 @@ final class Descriptions {
                         .map(to -> "comes to node " + to)
                         .orElseGet(() -> "leaves node " + move.from().orElseThrow());
         return "migration " + move.id() + " begins: " + what + " of " + of(move.partition()) + " " + way + " ("
-                + why(move.cause()) + ")";
+                + why(move.cause()) + ")" + (move.promotes() ? "; the learner there becomes a voter" : "")
+                + (move.demotes() ? "; the former voter stays as a learner" : "");
     }
 
     private static String why(MoveCause cause) {

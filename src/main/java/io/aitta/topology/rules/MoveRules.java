@@ -30,6 +30,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * Rules for the beginning, the progress and the end of moves. An admin command that breaks them is rejected. A planned
@@ -126,6 +127,7 @@ final class MoveRules {
                 : learner ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
         var move = new PlannedMove(partition.id(), to, from, role, MOVE_CAUSE_MANUAL);
         checkNumber(partition, move);
+        checkZone(topology, move);
         checkQuorum(partition, move, now.up());
 
         var next = topology.toBuilder();
@@ -151,6 +153,19 @@ final class MoveRules {
                             + (held.role() == ReplicaInfo.Role.LEARNER ? ", a learner" : "")
                             + "; choose a node that holds none");
         });
+    }
+
+    /** Rejects a move that the planner would undo at once. */
+    private static void checkZone(Topology topology, PlannedMove move) {
+        TableInfo table = topology.table(move.partition().table()).orElseThrow();
+        Predicate<NodeId> isOutside = node -> !table.isVoterZone(topology.zoneOf(node));
+        Validation.rejectIf(
+                move.role() == ReplicaInfo.Role.VOTER
+                        && move.to().filter(isOutside).isPresent()
+                        && move.from().filter(isOutside).isEmpty(),
+                ErrorReason.BAD_ZONE,
+                "table '" + table.name() + "' has its voters in " + String.join(", ", table.voterZones())
+                        + "; choose a node there, or change the zones with 'aitta region place'");
     }
 
     private static void checkNumber(PartitionInfo partition, PlannedMove move) {
@@ -241,17 +256,17 @@ final class MoveRules {
                     partition.recovering(),
                     partition.keepsLearners(),
                     table.replicasWantedOf(partition),
-                    table.learners());
+                    table.learners(),
+                    table.voterZones());
         });
     }
 
     private static boolean fits(Topology topology, PlannedMove move) {
         try {
             PartitionInfo partition = Validation.partition(topology, move.partition());
-            checkNodes(partition, move.from(), move.to());
             checkNumber(partition, move);
             move.to().ifPresent(to -> Validation.requireNotDraining(Validation.node(topology, to)));
-            return !move.from().equals(move.to()) && votersAfter(partition, move) > 0;
+            return move.fits(partition) && !move.from().equals(move.to()) && votersAfter(partition, move) > 0;
         } catch (Validation.Rejected unfit) {
             return false;
         }

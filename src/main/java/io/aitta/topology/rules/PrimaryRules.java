@@ -67,6 +67,14 @@ final class PrimaryRules {
         PartitionInfo partition = Validation.partition(topology, transfer.getTable(), transfer.getPartition());
         var next = prefer(topology, new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), node))));
         Validation.requireUp(node, now.up());
+        var rank = topology.electionRank(partition);
+        NodeId preferred = topology.preferredPrimaryOf(partition);
+        Validation.rejectIf(
+                rank.applyAsInt(node) > rank.applyAsInt(preferred),
+                ErrorReason.BAD_ZONE,
+                "node " + node + " is not in the zones of the primaries of table '" + transfer.getTable()
+                        + "'; choose a voter there, such as " + preferred + ", or change the zones with 'aitta region"
+                        + " place'");
         return next;
     }
 

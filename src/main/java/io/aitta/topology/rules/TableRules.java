@@ -5,6 +5,7 @@ import static io.aitta.topology.rules.Descriptions.count;
 import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Zones;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
@@ -31,8 +32,8 @@ import java.util.List;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Rules for creating, changing and dropping tables, and for their numbers of replicas. */
@@ -91,14 +92,32 @@ final class TableRules {
         var table = new TableInfo(name, topology.epoch().next(), partitions, wanted)
                 .withOptions(create.getOptions())
                 .withSharded(!create.getSinglePartition());
+        table = topology.table(TopologyState.META_TABLE).map(table::placedLike).orElse(table);
         checkLimits(topology, table, ErrorReason.BAD_PARTITIONS);
         checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
 
-        var next = add(
-                topology.toBuilder(),
-                table,
-                Placement.place(usable, placed, partitions).orElseThrow());
-        return isAnyAway(topology, now.up()) ? setBalanceDue(next, List.of(table), true) : next;
+        var next = add(topology.toBuilder(), table, place(table, usable, placed));
+        // The placement does not know the zones of the primaries.
+        boolean isDue = isAnyAway(topology, now.up()) || !table.primaryZones().isEmpty();
+        return isDue ? setBalanceDue(next, List.of(table), true) : next;
+    }
+
+    /** Uses nodes outside the table's voter zones only for the voters that do not fit into them. */
+    private static List<List<NodeId>> place(TableInfo table, List<Placement.Candidate> usable, int replicas) {
+        var byZone = usable.stream().collect(Collectors.partitioningBy(node -> table.isVoterZone(node.zone())));
+        int inside = Math.min(replicas, byZone.get(true).size());
+        var places = new ArrayList<List<NodeId>>();
+        IntStream.range(0, table.partitions()).forEach(partition -> places.add(new ArrayList<>()));
+        addVoters(places, byZone.get(true), inside);
+        addVoters(places, byZone.get(false), replicas - inside);
+        return places;
+    }
+
+    private static void addVoters(List<List<NodeId>> places, List<Placement.Candidate> nodes, int voters) {
+        if (voters > 0) {
+            var more = Placement.place(nodes, voters, places.size()).orElseThrow();
+            IntStream.range(0, places.size()).forEach(i -> places.get(i).addAll(more.get(i)));
+        }
     }
 
     /** @param placement for each partition its nodes, in order of election preference */
@@ -220,7 +239,7 @@ final class TableRules {
         TableInfo table = Validation.ordinaryTable(topology, set.getTable(), "given learners");
         int before = table.learners().getOrDefault(set.getZone(), 0);
         if (set.getCount() > before) {
-            checkNodesInZone(topology, set);
+            checkNodesForLearners(topology, set.getZone(), set.getCount());
             checkLimits(topology, table.withLearners(set.getZone(), set.getCount()), ErrorReason.BAD_REPLICAS);
         }
         var next = topology.toBuilder();
@@ -237,27 +256,28 @@ final class TableRules {
                         table.name(), count(set.getCount(), "learner"), set.getZone());
     }
 
-    private static void checkNodesInZone(Topology topology, SetTableLearnersRequest set) {
-        var zones = new TreeSet<String>();
-        topology.nodes().forEach(node -> zones.add(node.zone()));
+    static void checkNodesForLearners(Topology topology, String zone, int count) {
+        Validation.requireZone(topology, zone);
+        Validation.rejectIf(
+                !Feature.REGIONS.isEnabledAt(topology.clusterVersion())
+                        && topology.nodes().stream()
+                                .noneMatch(node -> node.zone().equals(zone)),
+                ErrorReason.UPGRADE_NOT_FINALIZED,
+                Feature.REGIONS.notEnabled("the name of a region in place of a zone"));
         long there = topology.nodes().stream()
                 .filter(NodeInfo::takesReplicas)
-                .filter(node -> node.zone().equals(set.getZone()))
+                .filter(node -> Zones.covers(zone, node.zone()))
                 .count();
         Validation.rejectIf(
-                !zones.contains(set.getZone()),
-                ErrorReason.BAD_ZONE,
-                "no node is in zone '" + set.getZone() + "'; zones with nodes: " + String.join(", ", zones));
-        Validation.rejectIf(
-                there < set.getCount(),
+                there < count,
                 ErrorReason.NOT_ENOUGH_NODES,
-                set.getCount() + " learner(s) of a partition need as many nodes in zone '" + set.getZone()
+                count + " learner(s) of a partition need as many nodes in zone '" + zone
                         + "'; usable nodes there (weight above 0, not being drained): " + there
                         + "; start more nodes there or ask for fewer");
     }
 
     /** @param more the end of the message */
-    private static void checkReplicas(String field, int count, int least, String more) {
+    static void checkReplicas(String field, int count, int least, String more) {
         Validation.rejectField(
                 count < least || count > TopologyState.MAX_REPLICAS,
                 ErrorReason.BAD_REPLICAS,
@@ -339,7 +359,7 @@ final class TableRules {
 
     // ---- nodes for tables ---------------------------------------------------------------------------------------
 
-    private static Predicate<NodeInfo> usable(Set<NodeId> up) {
+    static Predicate<NodeInfo> usable(Set<NodeId> up) {
         return node -> up.contains(node.id()) && node.takesReplicas();
     }
 

@@ -22,7 +22,7 @@ import java.util.stream.Collectors;
  * The rules for changes of the topology. {@link #decide} returns the topology that follows from a command.
  *
  * <p>The rules themselves are in {@link TableRules}, {@link NodeRules}, {@link UserRules}, {@link MoveRules},
- * {@link SplitRules} and {@link PrimaryRules}. Each adds those for admin commands to {@link AdminRules}.
+ * {@link SplitRules}, {@link RegionRules} and {@link PrimaryRules}. Each adds those for admin commands to {@link AdminRules}.
  */
 public final class TopologyState {
     public static final String META_TABLE = PartitionId.META.table();

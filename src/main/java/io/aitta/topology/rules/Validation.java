@@ -4,6 +4,7 @@ import io.aitta.common.Feature;
 import io.aitta.common.Names;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Zones;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -15,6 +16,7 @@ import java.util.Collection;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -94,10 +96,14 @@ final class Validation {
     }
 
     static void checkZone(String zone) {
+        checkZone("zone", zone);
+    }
+
+    static void checkZone(String field, String zone) {
         rejectField(
                 !ZONE.matcher(zone).matches(),
                 ErrorReason.BAD_ZONE,
-                "zone",
+                field,
                 (zone.isEmpty() ? "no zone is named" : "'" + Names.shortened(zone) + "' is not a zone name")
                         + "; a name has 1 to 64 letters, digits, '-', '_' and '.'");
     }
@@ -172,6 +178,16 @@ final class Validation {
     static NodeInfo node(Topology topology, NodeId node) {
         rejectIf(topology.node(node).isEmpty(), ErrorReason.NODE_NOT_FOUND, noNodeMessage(topology, node));
         return topology.node(node).orElseThrow();
+    }
+
+    /** @param name of a zone or a region, which must have a node */
+    static void requireZone(Topology topology, String name) {
+        var zones = new TreeSet<String>();
+        topology.nodes().forEach(node -> zones.add(node.zone()));
+        rejectIf(
+                zones.stream().noneMatch(zone -> Zones.covers(name, zone)),
+                ErrorReason.BAD_ZONE,
+                "no node is in zone '" + name + "'; zones with nodes: " + String.join(", ", zones));
     }
 
     private static String noNodeMessage(Topology topology, NodeId node) {

@@ -593,6 +593,47 @@ class CheckServiceTest {
                 .containsExactly(CheckKind.CHECK_KIND_EPOCH);
     }
 
+    // ---- regions ------------------------------------------------------------------------------------------------
+
+    @Test
+    void aLearnerIsJudgedByItsLagInTime() {
+        var id = new PartitionId("users", 1, 0);
+        TestViews.offer(
+                view,
+                view.current().toBuilder()
+                        .update(id, partition -> partition
+                                .withDemoted(new NodeId("n003"))
+                                .withReplicasWanted(2))
+                        .build());
+        instead(0, "n002", replica(Role.ROLE_SECONDARY, 5_000));
+        instead(0, "n003", replica(Role.ROLE_LEARNER, 100));
+        var primary = TestReports.replica(Role.ROLE_PRIMARY, 3, 5_000);
+        instead(0, "n001", primary.putLearnerLagMillis("n003", 90).build());
+        assertThat(beforeRestart()).isEmpty();
+        instead(0, "n001", primary.putLearnerLagMillis("n003", 12_000).build());
+        assertThat(beforeRestart()).containsExactly("the replica of users/0 on node n003 is 12 s behind its primary");
+    }
+
+    @Test
+    void votersOutsideTheirZonesAndRegionsWithoutReplicasAreReported() {
+        var next = view.current().toBuilder();
+        next.put(view.current().node(new NodeId("n001")).orElseThrow().withZone("east.a"));
+        next.put(view.current()
+                .table("users")
+                .orElseThrow()
+                .withZones(List.of("east"), List.of())
+                .withLearners("west", 1));
+        TestViews.offer(view, next.build());
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .filteredOn(finding -> finding.getKind() == CheckKind.CHECK_KIND_REGION)
+                .allMatch(finding -> finding.getSeverity() == CheckVerdict.CHECK_VERDICT_DEGRADED)
+                .extracting(CheckFinding::getMessage)
+                .satisfiesExactly(
+                        first -> assertThat(first).contains("the writes of 3 partitions wait for voters outside east"),
+                        second -> assertThat(second).contains("west has no replica of 3 partitions"));
+        assertThat(beforeRestart()).isEmpty();
+    }
+
     // ---- before a restart ---------------------------------------------------------------------------------------
 
     @Test

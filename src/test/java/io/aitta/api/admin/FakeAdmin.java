@@ -8,9 +8,11 @@ import io.aitta.config.LimitSettings;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.OrchestratorReply;
+import io.aitta.orchestrator.RegionFailover;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.security.Authorizer;
@@ -20,6 +22,7 @@ import io.aitta.topology.reconciler.SplitSettings;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
@@ -58,7 +61,9 @@ public final class FakeAdmin {
                         },
                         epoch -> CompletableFuture.completedFuture(new HistoryReply.Found<>(Topology.EMPTY)),
                         (after, to) -> CompletableFuture.completedFuture(new HistoryReply.Found<>(List.of())),
-                        () -> CompletableFuture.completedFuture(OrchestratorReply.Status.UNKNOWN));
+                        () -> CompletableFuture.completedFuture(OrchestratorReply.Status.UNKNOWN),
+                        new RegionFailover(view::current, new NodeRpcClient(new NodeId("n001"), nodes, null), Set.of())
+                                ::run);
     }
 
     /** Makes the target the primary at once, as if the transfer had succeeded. */

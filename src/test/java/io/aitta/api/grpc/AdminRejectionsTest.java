@@ -22,6 +22,7 @@ import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetSlowLogRequest;
@@ -29,6 +30,7 @@ import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.MigrateRequest;
+import io.aitta.proto.v1.MoveToRegionRequest;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.RecoverPartitionRequest;
@@ -38,6 +40,7 @@ import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
+import io.aitta.proto.v1.SetPlacementRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.SplitTableRequest;
@@ -132,6 +135,26 @@ class AdminRejectionsTest {
                         "BAD_ZONE",
                         "zone",
                         "1 to 64"),
+                no(SetPlacementRequest.newBuilder(), "BAD_ZONE", "voter_zones", "or set anywhere"),
+                no(SetPlacementRequest.newBuilder().addVoterZones("a b"), "BAD_ZONE", "voter_zones", "not a zone name"),
+                no(
+                        SetPlacementRequest.newBuilder().addVoterZones("east").addPrimaryZones("west.a"),
+                        "BAD_ZONE",
+                        "primary_zones",
+                        "must be among the zones of the voters"),
+                no(
+                        SetPlacementRequest.newBuilder().addVoterZones("east").putLearners("west", 8),
+                        "BAD_REPLICAS",
+                        "learners",
+                        "0 to 7 learners"),
+                no(MoveToRegionRequest.newBuilder(), "BAD_ZONE", "region", "no zone is named"),
+                no(MoveToRegionRequest.newBuilder().setRegion("west.a"), "BAD_ZONE", "region", "its region, 'west'"),
+                no(FailOverRequest.newBuilder().setRegion("west"), "BAD_OPTION", "accept_loss", "accept_loss = true"),
+                no(
+                        FailOverRequest.newBuilder().setRegion("west").setAcceptLoss(true),
+                        "BAD_OPTION",
+                        "cluster_id",
+                        "a dry run returns its id"),
                 no(SplitTableRequest.newBuilder().setName("default"), "BAD_PARTITIONS", "partitions", "or cancel"),
                 no(
                         SplitTableRequest.newBuilder().setName("default").setPartitions(257),

@@ -54,7 +54,7 @@ final class OpenRedisServer implements AutoCloseable {
         this(
                 first,
                 protection,
-                new RedisSettings(true, 0, connections, OptionalInt.empty(), false),
+                new RedisSettings(true, 0, connections, OptionalInt.empty(), false, false),
                 authenticationTimeout);
     }
 

@@ -416,7 +416,7 @@ class RedisServerTest {
     @Test
     void dbsizeOfAHugeTableIsAnErrorUnlessTheOperatorHasChosenEstimates() throws Exception {
         for (boolean estimates : List.of(false, true)) {
-            var settings = new RedisSettings(true, 0, 1, OptionalInt.empty(), estimates);
+            var settings = new RedisSettings(true, 0, 1, OptionalInt.empty(), estimates, false);
             try (var node = new OpenRedisServer(
                             FakeTopology.of(3, "default", 1), PortSecurity.NONE, settings, Duration.ofMinutes(2));
                     var redis = node.client()) {
@@ -539,7 +539,7 @@ class RedisServerTest {
         try (var free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             port = free.getLocalPort();
         }
-        var settings = new RedisSettings(true, 0, 10, OptionalInt.of(port), false);
+        var settings = new RedisSettings(true, 0, 10, OptionalInt.of(port), false, false);
         try (var node = new OpenRedisServer(
                         withExternalPorts(4, "n2"), PortSecurity.NONE, settings, Duration.ofMinutes(2));
                 var inside = node.client();

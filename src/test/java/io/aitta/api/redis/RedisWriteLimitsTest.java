@@ -99,7 +99,7 @@ class RedisWriteLimitsTest {
         var server = RedisServer.open(
                         open.system,
                         "127.0.0.1",
-                        new RedisSettings(true, 0, 8, OptionalInt.empty(), false),
+                        new RedisSettings(true, 0, 8, OptionalInt.empty(), false, false),
                         SentinelSettings.OFF,
                         PortSecurity.NONE,
                         new RedisServer.NodeServices(

@@ -40,7 +40,7 @@ class SentinelPortTest {
         open = new OpenRedisServer(
                 topology("n1"),
                 PortSecurity.NONE,
-                new RedisSettings(true, 0, 10, OptionalInt.of(externalRedis), false),
+                new RedisSettings(true, 0, 10, OptionalInt.of(externalRedis), false, false),
                 new SentinelSettings(OptionalInt.of(0), OptionalInt.of(externalSentinel.getPort())),
                 Duration.ofMinutes(2));
     }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.Moves;
@@ -41,6 +42,7 @@ final class PlanWorld {
     private final Set<NodeId> lost = new TreeSet<>();
     private final Map<NodeId, Long> space = new HashMap<>();
     private Moves moves = Moves.NONE;
+    private int clusterVersion = Release.CURRENT.minVersion();
     final List<PlannedMove> done = new ArrayList<>();
 
     static NodeId id(String name) {
@@ -137,6 +139,12 @@ final class PlanWorld {
         return change(table, before -> before.withBalanceDue(true));
     }
 
+    /** Gives the cluster the version with regions, and a table its zones. */
+    PlanWorld zones(String table, List<String> ofVoters, List<String> ofPrimaries) {
+        clusterVersion = Release.CURRENT.maxVersion();
+        return change(table, before -> before.withZones(ofVoters, ofPrimaries));
+    }
+
     PlanWorld pauseBalancing() {
         moves = new Moves(moves.begun(), moves.inProgress(), moves.ended(), true);
         return this;
@@ -159,7 +167,10 @@ final class PlanWorld {
     Topology topology() {
         var all = new LinkedHashMap<TableInfo, List<PartitionInfo>>();
         tables.forEach((name, table) -> all.put(table, partitions.get(name)));
-        return new Topology(new Epoch(9), "test", nodes.values(), all, moves, List.of());
+        var topology = new Topology(new Epoch(9), "test", nodes.values(), all, moves, List.of());
+        return topology.clusterVersion() == clusterVersion
+                ? topology
+                : topology.toBuilder().setClusterVersion(clusterVersion).preview();
     }
 
     Planner.Conditions conditions() {
@@ -229,19 +240,23 @@ final class PlanWorld {
         move.from()
                 .ifPresent(
                         from -> assertThat(before.isHeldBy(from)).as("%s", move).isTrue());
+        assertThat(move.fits(before)).as("%s fits %s", move, before).isTrue();
         int place = before.replicas().size();
         for (int i = 0; i < before.replicas().size(); i++) {
             place = move.from().equals(Optional.of(before.replicas().get(i).node())) ? i : place;
         }
         PartitionInfo after = before;
         if (move.to().isPresent()) {
-            after = after.with(new ReplicaInfo(move.to().get(), move.role()));
+            var added = new ReplicaInfo(move.to().get(), move.role());
+            after = move.promotes() ? after.withRole(added) : after.with(added);
         }
         if (move.from().isPresent()) {
-            after = after.without(move.from().get());
+            after = move.demotes()
+                    ? after.withDemoted(move.from().get())
+                    : after.without(move.from().get());
         }
         if (move.to().isPresent()) {
-            after = after.withOrder(move.to().get(), place);
+            after = after.withOrder(move.to().get(), move.promotes() ? Math.min(place, after.voters().size() - 1) : place);
         }
         checkStep(move, before, after);
         replace(after);

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import net.jqwik.api.Assume;
@@ -34,6 +35,34 @@ class PlannerPropertyTest {
             assertThat(world.settle()).as("rounds").isLessThan(25);
             world.tables().forEach(table -> checkSettled(world, table));
             checkStranded(world);
+        } catch (AssertionError | RuntimeException failed) {
+            throw new AssertionError(before + "\n" + world.done + "\n" + world, failed);
+        }
+    }
+
+    @Property(tries = 400)
+    void plansWithZonesAreSafeAndConvergeAndLeaveNoVoterOutsideThatFitsInside(@ForAll long seed) {
+        var random = new Random(seed);
+        PlanWorld world = messy(random);
+        for (String table : List.copyOf(world.tables())) {
+            var zones = List.of("z" + random.nextInt(3), "z" + random.nextInt(3));
+            world.zones(table, zones.subList(0, random.nextInt(3)), zones.subList(0, random.nextInt(2)));
+        }
+        String before = world.toString();
+        try {
+            world.settle();
+            world.tables().forEach(table -> checkSettled(world, table));
+            checkStranded(world);
+            Topology topology = world.topology();
+            for (PartitionInfo partition : topology.partitions()) {
+                var table = topology.table(partition.id().table()).orElseThrow();
+                Predicate<NodeId> isInside = node -> table.isVoterZone(topology.zoneOf(node));
+                if (partition.voters().stream().allMatch(world::isUp)
+                        && !partition.voters().stream().allMatch(isInside)) {
+                    assertThat(partition.voters())
+                            .containsAll(world.mayGet().stream().filter(isInside).toList());
+                }
+            }
         } catch (AssertionError | RuntimeException failed) {
             throw new AssertionError(before + "\n" + world.done + "\n" + world, failed);
         }

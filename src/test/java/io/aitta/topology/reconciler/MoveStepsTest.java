@@ -13,6 +13,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.MoveCause;
+import io.aitta.raft.GroupStatus;
+import io.aitta.raft.LogIndex;
+import io.aitta.raft.Membership;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.Move.Outcome;
@@ -38,6 +41,9 @@ class MoveStepsTest {
     private static final Move ADD = move(some("n4"), Optional.empty(), Role.VOTER, MOVE_CAUSE_FILL);
     private static final Move ADD_LEARNER = move(some("n4"), Optional.empty(), Role.LEARNER, MOVE_CAUSE_FILL);
     private static final Move REMOVE = move(Optional.empty(), some("n3"), Role.VOTER, MOVE_CAUSE_EXCESS);
+
+    private static final Move SWAP = Move.begun(
+            1, PlannedMove.replace(P, id("n3"), id("n4"), MOVE_CAUSE_ZONE).inPlace(true, true), 0);
 
     @Nested
     class Forward {
@@ -150,6 +156,37 @@ class MoveStepsTest {
             var replace = move(some("n4"), some("n5"), Role.LEARNER, MOVE_CAUSE_ZONE);
             assertThat(next(replace, group(P, "n1", "n2").learners("n4", "n5"))).isEqualTo(remove("n1", "n5"));
             assertThat(next(replace, group(P, "n1", "n2").learners("n4"))).isEqualTo(end(Outcome.DONE));
+        }
+
+        @Test
+        void aDistantLearnerNeedNotCatchUpToEndItsMove() {
+            var learners = new Membership(List.of(id("n1")), List.of(id("n4")));
+            var behind = Map.of(id("n4"), new GroupStatus.Peer(new LogIndex(5), true, false, false));
+            var last = new LogIndex(5_000);
+            var report = new PartitionReport(
+                    P, id("n1"), TERM, true, false, true, null, last, last, learners, behind, Epoch.ZERO);
+            assertThat(MoveSteps.next(ADD_LEARNER, report)).isEqualTo(end(Outcome.DONE));
+            assertThat(MoveSteps.next(ADD, report)).isEqualTo(new Next.Wait("catching up"));
+        }
+
+        @Test
+        void aLearnerAndAVoterSwapTheirRolesWithoutASnapshot() {
+            assertThat(next(SWAP, group(P, "n1", "n2", "n3").learners("n4"))).isEqualTo(promote("n1", "n4"));
+            assertThat(next(SWAP, group(P, "n1", "n2", "n3", "n4"))).isEqualTo(remove("n1", "n3"));
+            assertThat(next(SWAP, group(P, "n1", "n2", "n4"))).isEqualTo(addLearner("n1", "n3"));
+            assertThat(next(SWAP.cancelled(), group(P, "n1", "n2", "n4"))).isEqualTo(addLearner("n1", "n3"));
+            assertThat(next(SWAP, group(P, "n1", "n2", "n4").learners("n3"))).isEqualTo(end(Outcome.DONE));
+        }
+
+        @Test
+        void aCancelledPromotionLeavesTheLearnerWithItsData() {
+            Move cancelled = SWAP.cancelled();
+            assertThat(next(cancelled, group(P, "n1", "n2", "n3", "n4"))).isEqualTo(remove("n1", "n4"));
+            assertThat(next(cancelled, group(P, "n1", "n2", "n3"))).isEqualTo(addLearner("n1", "n4"));
+            assertThat(next(cancelled, group(P, "n1", "n2", "n3").learners("n4")))
+                    .isEqualTo(end(Outcome.CANCELLED));
+            var promoted = PartitionInfo.bootstrapped(P, Groups.ids("n1", "n2", "n3", "n4"));
+            assertThat(cancelled.ended(promoted, false).learners()).containsExactly(id("n4"));
         }
 
         @Test

@@ -10,6 +10,7 @@ import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import io.aitta.proto.v1.MigrateRequest;
+import io.aitta.proto.v1.MoveToRegionRequest;
 import io.aitta.proto.v1.PauseBalancingRequest;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RecoverPartitionRequest;
@@ -17,6 +18,7 @@ import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
+import io.aitta.proto.v1.SetPlacementRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.SplitTableRequest;
@@ -24,6 +26,7 @@ import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.UndrainNodeRequest;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -136,6 +139,18 @@ public final class AdminRequests {
         epoch.ifPresent(expected ->
                 request.setField(request.getDescriptorForType().findFieldByName("expected_epoch"), expected));
         return request.build();
+    }
+
+    /** For the cluster and all its tables. */
+    public static SetPlacementRequest place(String voters, Map<String, Integer> learners) {
+        return SetPlacementRequest.newBuilder()
+                .addVoterZones(voters)
+                .putAllLearners(learners)
+                .build();
+    }
+
+    public static MoveToRegionRequest moveToRegion(String region) {
+        return MoveToRegionRequest.newBuilder().setRegion(region).build();
     }
 
     public static CancelMigrationRequest cancelMove(long id) {

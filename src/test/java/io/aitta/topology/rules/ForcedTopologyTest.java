@@ -4,14 +4,18 @@ import static io.aitta.topology.rules.AdminRequests.drainNode;
 import static io.aitta.topology.rules.TopologyDriver.id;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Maps;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.raft.Membership;
+import io.aitta.raft.Term;
 import io.aitta.topology.Halving;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
 import io.aitta.topology.TopologyCommand.RegisterNode;
@@ -86,7 +90,8 @@ class ForcedTopologyTest {
         next.split(t(0));
         next.split(t(2));
         var forced = force(next.build(), Map.of(t(0), LOWER));
-        assertThat(forced.sources()).isEqualTo(Map.of(t(0), t(0), t(2), t(0), t(3), t(0)));
+        assertThat(Maps.transformValues(forced.sources(), ForcedTopology.Source::partition))
+                .isEqualTo(Map.of(t(0), t(0), t(2), t(0), t(3), t(0)));
     }
 
     /** The topology and each replica stop at their own points of a random series of splits, and any replica may be missing. */
@@ -112,7 +117,7 @@ class ForcedTopologyTest {
             assertThat(forced.sources())
                     .as("seed " + seed)
                     .containsKeys(slots.keySet().toArray(PartitionId[]::new));
-            forced.sources().forEach((id, source) -> assertThat(slots.get(source)
+            forced.sources().forEach((id, source) -> assertThat(slots.get(source.partition())
                             .contains(forced.topology()
                                     .partition(id)
                                     .orElseThrow()
@@ -136,6 +141,8 @@ class ForcedTopologyTest {
 
     private ForcedTopology force(Topology last, Map<PartitionId, SlotRange> slots) {
         var contacts = Set.of(cluster.node("n1").message().getClusterEndpoint());
-        return ForcedTopology.of(new ForcedTopology.Survivor(N4, last, slots, contacts), "new", 0);
+        Map<PartitionId, ReplicaEnd> ends =
+                Maps.transformValues(slots, range -> new ReplicaEnd(range, new Term(1), 1, 0, Membership.NONE));
+        return ForcedTopology.of(new ForcedTopology.Survivors(last, Map.of(N4, ends), contacts), "new", 0);
     }
 }

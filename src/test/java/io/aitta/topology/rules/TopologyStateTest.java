@@ -334,6 +334,8 @@ class TopologyStateTest {
                         AdminProto.getDescriptor().getServices().get(0).getMethods().stream()
                                 .filter(method ->
                                         method.getOptions().getIdempotencyLevel() != IdempotencyLevel.NO_SIDE_EFFECTS)
+                                // A failover replaces the cluster when there is no orchestrator.
+                                .filter(method -> !method.getName().equals("FailOver"))
                                 .map(method -> method.getInputType().getName())
                                 .toList());
     }

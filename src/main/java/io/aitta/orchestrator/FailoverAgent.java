@@ -1,0 +1,138 @@
+package io.aitta.orchestrator;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.config.CborMessage;
+import io.aitta.partition.replica.RunningReplicas;
+import io.aitta.topology.ReplicaEnd;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCodec;
+import java.util.List;
+import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A node's part in a {@link RegionFailover}: it reports how far its replicas go, and moves to the new cluster. On every node it
+ * must run under the user guardian with the name {@link #NAME}, on threads that may block. Thread-safe.
+ */
+public final class FailoverAgent {
+    /** Part of the protocol between nodes. */
+    public static final String NAME = "failover-agent";
+
+    /** A replica takes at most about 1,000 bytes, and the topology 800,000, of a message's 2 MiB. */
+    static final int PAGE = 1_000;
+
+    private static final Logger LOG = LoggerFactory.getLogger(FailoverAgent.class);
+
+    public sealed interface Message {}
+
+    /**
+     * @param knownEpoch the epoch of the sender's topology
+     * @param skip the number of replicas that earlier responses have had
+     */
+    record GetHoldings(long knownEpoch, int skip, ActorRef<Holdings> replyTo) implements Message, CborMessage {}
+
+    record Held(PartitionId partition, ReplicaEnd end) {}
+
+    /**
+     * @param replicas in the order of their ids; if there are {@link #PAGE}, more may follow
+     * @param isStarting whether the node is still replaying binlogs; it then reports no replicas
+     * @param topology the encoded topology of the node, if it is newer than the sender's; otherwise empty
+     * @param successorId see {@link Adopted}
+     */
+    record Holdings(boolean isStarting, List<Held> replicas, ByteString topology, String successorId)
+            implements CborMessage {}
+
+    /** @param topology encoded; of a cluster that replaces the receiver's */
+    record Adopt(ByteString topology, ActorRef<Adopted> replyTo) implements Message, CborMessage {}
+
+    /** @param successorId the cluster to which the node moves, which an earlier request may have decided; empty: none */
+    record Adopted(String successorId) implements CborMessage {}
+
+    private final NodeId self;
+    private final String incarnation;
+    private final Supplier<Topology> topology;
+    private final ClusterFile file;
+    private final RunningReplicas replicas;
+    private final Runnable restart;
+    private volatile String successorId = "";
+
+    /**
+     * @param incarnation the id of this node's data directory
+     * @param restart restarts the node, but leaves it time to send its responses; must not block
+     */
+    public FailoverAgent(
+            NodeId self,
+            String incarnation,
+            Supplier<Topology> topology,
+            ClusterFile file,
+            RunningReplicas replicas,
+            Runnable restart) {
+        this.self = self;
+        this.incarnation = incarnation;
+        this.topology = topology;
+        this.file = file;
+        this.replicas = replicas;
+        this.restart = restart;
+    }
+
+    public Behavior<Message> behavior() {
+        return Behaviors.receiveMessage(message -> {
+            if (message instanceof GetHoldings get) {
+                report(get);
+            } else if (message instanceof Adopt adopt) {
+                adopt(TopologyCodec.decode(adopt.topology().toByteArray()));
+                adopt.replyTo().tell(new Adopted(successorId));
+            }
+            return Behaviors.same();
+        });
+    }
+
+    private void report(GetHoldings get) {
+        if (replicas.areStarting() || !successorId.isEmpty()) {
+            get.replyTo().tell(new Holdings(successorId.isEmpty(), List.of(), ByteString.EMPTY, successorId));
+            return;
+        }
+        Topology known = topology.get();
+        ByteString newer = known.epoch().value() > get.knownEpoch()
+                ? ByteString.copyFrom(TopologyCodec.encode(known))
+                : ByteString.EMPTY;
+        replicas.ends().thenAccept(ends -> {
+            var held = ends.entrySet().stream()
+                    .skip(get.skip())
+                    .limit(PAGE)
+                    .map(end -> new Held(end.getKey(), end.getValue()))
+                    .toList();
+            get.replyTo().tell(new Holdings(false, held, newer, ""));
+        });
+    }
+
+    /**
+     * Moves this node to a cluster that has replaced its own and lists its data directory. Only the first such cluster counts.
+     * The decision is durable when this returns, and takes effect with the restart that follows. Blocks on the disk.
+     *
+     * @return whether the node moves to a new cluster, by this call or an earlier one
+     */
+    public synchronized boolean adopt(Topology successor) {
+        boolean isListed = successor
+                .node(self)
+                .filter(node -> node.incarnation().equals(incarnation))
+                .isPresent();
+        if (successorId.isEmpty()
+                && isListed
+                && successor.formerClusterIds().contains(topology.get().clusterId())) {
+            file.storeSuccessor(successor);
+            successorId = successor.clusterId();
+            // If the lost region returns now, it must get no vote and no acknowledgement from this node.
+            replicas.replicas().suspend();
+            LOG.warn("Failover: this node moves from cluster {} to cluster {}", topology.get().clusterId(), successorId);
+            restart.run();
+        }
+        return !successorId.isEmpty();
+    }
+}

@@ -1,0 +1,257 @@
+package io.aitta.topology.rules;
+
+import static io.aitta.proto.v1.ErrorReason.BAD_ZONE;
+import static io.aitta.proto.v1.ErrorReason.NOT_ENOUGH_NODES;
+import static io.aitta.topology.rules.AdminRequests.moveToRegion;
+import static io.aitta.topology.rules.AdminRequests.place;
+import static io.aitta.topology.rules.TopologyDriver.byAdmin;
+import static io.aitta.topology.rules.TopologyDriver.id;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.FailOverRequest;
+import io.aitta.proto.v1.SetPlacementRequest;
+import io.aitta.proto.v1.TableOptions;
+import io.aitta.raft.Membership;
+import io.aitta.raft.Term;
+import io.aitta.topology.Halving;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Regions;
+import io.aitta.topology.Rejection;
+import io.aitta.topology.ReplicaEnd;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.TopologyCommand.RegisterNode;
+import io.aitta.topology.membership.DowningRule;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A cluster with three nodes in the region east, which hold {@code _meta}, and two in west. */
+class RegionRulesTest {
+    private static final NodeId E1 = id("e1");
+    private static final NodeId W1 = id("w1");
+    private static final NodeId W2 = id("w2");
+    private static final Set<NodeId> WEST = Set.of(W1, W2);
+
+    private final TopologyDriver cluster = new TopologyDriver("e1", "e2", "e3");
+
+    @BeforeEach
+    void placeInEast() {
+        cluster.accept(AdminRequests.dropTable("default"));
+        WEST.forEach(node -> cluster.accept(new RegisterNode(TopologyStateTest.node(node.value(), 1))));
+        Map.of("e1", "east.a", "e2", "east.b", "e3", "east.c", "w1", "west", "w2", "west")
+                .forEach((node, zone) -> cluster.accept(AdminRequests.setNodeZone(id(node), zone)));
+        cluster.accept(place("east", Map.of("west", 2)));
+        create("t");
+    }
+
+    // ---- placing ------------------------------------------------------------------------------------------------
+
+    @Test
+    void aNewTableIsPlacedAsTheClusterIs() {
+        assertThat(cluster.table("t").voterZones()).containsExactly("east");
+        assertThat(cluster.table("t").learners()).isEqualTo(Map.of("west", 2));
+        assertThat(cluster.topology().partitionsOf("t"))
+                .allSatisfy(partition -> assertThat(partition.voters()).doesNotContainAnyElementsOf(WEST));
+        cluster.unchangedBy(place("east", Map.of()));
+    }
+
+    @Test
+    void aRegionWithTooFewNodesGetsAsManyVotersOfANewTableAsItCan() {
+        cluster.accept(moveToRegion("west"));
+        create("u");
+        assertThat(cluster.topology().partitionsOf("u")).allSatisfy(partition -> {
+            assertThat(partition.voters()).hasSize(3).containsAll(WEST);
+            assertThat(partition.preferredPrimary()).isIn(WEST);
+        });
+    }
+
+    @Test
+    void zonesThatCannotHoldAMajorityOrAPrimaryAreRejected() {
+        assertThat(cluster.rejected(place("north", Map.of())).message()).startsWith("no node is in zone 'north'");
+        assertThat(cluster.rejected(place("east.a", Map.of())).message()).contains("needs 2 nodes in east.a");
+        assertThat(cluster.rejected(place("east", Map.of("west", 3))).reason()).isEqualTo(NOT_ENOUGH_NODES);
+        assertThat(cluster.rejected(byAdmin(moveToRegion("west"), cluster.upBut("w2")))
+                        .reason())
+                .isEqualTo(NOT_ENOUGH_NODES);
+        var fourZones = place("east", Map.of()).toBuilder().addVoterZones("west").addPrimaryZones("west");
+        assertThat(cluster.rejected(fourZones.build()).message()).contains("might have no voter there");
+    }
+
+    @Test
+    void commandsThatThePlannerWouldUndoAreRejected() {
+        var toWest =
+                AdminRequests.moveReplica("t", 0, Optional.of(E1), Optional.of(W1), false, OptionalLong.empty());
+        assertThat(cluster.rejected(toWest).reason()).isEqualTo(BAD_ZONE);
+        cluster.accept(place("east", Map.of()).toBuilder().addPrimaryZones("east.b").build());
+        assertThat(cluster.rejected(AdminRequests.preferPrimary("t", 0, E1)).message())
+                .contains("such as e2");
+    }
+
+    @Test
+    void regionsWaitForTheUpgradeToBeFinalized() {
+        Topology old = cluster.topology().toBuilder().setClusterVersion(1).preview();
+        var failover = FailOverRequest.newBuilder().setRegion("west").setDryRun(true);
+        assertThat(Stream.of(
+                        AdminRules.invalidField(old, place("east", Map.of())),
+                        AdminRules.invalidField(old, moveToRegion("west")),
+                        RegionRules.invalidField(old, failover.build())))
+                .allSatisfy(rejection -> assertThat(rejection.map(Rejection::reason))
+                        .contains(ErrorReason.UPGRADE_NOT_FINALIZED));
+    }
+
+    // ---- moving -------------------------------------------------------------------------------------------------
+
+    @Test
+    void aMoveSwapsTheRegionsAndLeavesOtherTablesWhereTheyAre() {
+        create("local");
+        cluster.accept(SetPlacementRequest.newBuilder()
+                .setTable("local")
+                .setAnywhere(true)
+                .build());
+        cluster.accept(moveToRegion("west"));
+
+        for (String table : List.of("_meta", "t")) {
+            assertThat(cluster.table(table).voterZones()).containsExactly("west");
+            assertThat(cluster.table(table).learners()).isEqualTo(Map.of("east", 2));
+        }
+        assertThat(cluster.table("local").voterZones()).isEmpty();
+        cluster.unchangedBy(moveToRegion("west"));
+    }
+
+    @Test
+    void onlyTheRegionOfTheVotersCountsForAMajorityOfTheNodes() {
+        assertThat(new Regions(cluster.topology()).distantNodes()).isEqualTo(WEST);
+        cluster.accept(moveToRegion("west"));
+        Topology moved = cluster.topology().toBuilder()
+                .update(PartitionId.META, meta -> PartitionInfo.bootstrapped(meta.id(), List.of(W1, W2, E1)))
+                .build();
+
+        assertThat(DowningRule.hasQuorum(WEST, cluster.up(), moved)).isTrue();
+        assertThat(DowningRule.hasQuorum(cluster.upBut("w1", "w2"), cluster.up(), moved))
+                .isFalse();
+        assertThat(DowningRule.hasQuorum(cluster.upBut("w1"), cluster.up(), moved))
+                .isTrue();
+    }
+
+    @Test
+    void theOrchestratorLeavesTheRegionOfLearnersIfAnotherNodeCanTakeIt() {
+        var regions = new Regions(cluster.topology());
+        assertThat(regions.shouldOrchestratorLeave(W1, cluster.up())).isTrue();
+        assertThat(regions.shouldOrchestratorLeave(W1, WEST)).isFalse();
+        assertThat(regions.shouldOrchestratorLeave(E1, cluster.up())).isFalse();
+    }
+
+    // ---- failing over -------------------------------------------------------------------------------------------
+
+    @Test
+    void aFailoverNeedsTheLossOfMetasMajorityAndASurvivorInTheRegion() {
+        Topology topology = cluster.topology();
+        assertThat(RegionRules.obstacleToFailover(topology, "west", WEST, cluster.upBut("e1"))
+                        .map(Rejection::reason))
+                .contains(ErrorReason.RECOVERY_NOT_NEEDED);
+        assertThat(RegionRules.obstacleToFailover(topology, "east", WEST, WEST).map(Rejection::reason))
+                .contains(ErrorReason.NODE_NOT_UP);
+        assertThat(RegionRules.obstacleToFailover(topology, "west", WEST, WEST)).isEmpty();
+    }
+
+    @Test
+    void aFailoverContinuesFromTheMostCompleteLogAndPromotesTheOtherLearner() {
+        Topology last = withLearners();
+        var forced = failOver(last, Map.of(t(0), end(0, 1, 90)), Map.of(t(0), end(0, 2, 80)));
+        Topology topology = forced.topology();
+
+        assertThat(topology.nodes()).extracting(NodeInfo::id).containsExactly(ForcedTopology.LOST, W1, W2);
+        assertThat(topology.table("t").orElseThrow().voterZones()).containsExactly("west");
+        assertThat(topology.table("t").orElseThrow().learners()).isEqualTo(Map.of("east", 2));
+        assertThat(forced.sources().get(t(0)).node()).as("the later term").isEqualTo(W2);
+        PartitionInfo kept = topology.partition(t(0)).orElseThrow();
+        assertThat(kept.recovering()).isTrue();
+        assertThat(kept.voters()).containsExactly(W2);
+        assertThat(topology.moves().inProgress())
+                .singleElement()
+                .matches(move -> move.promotes() && move.to().equals(Optional.of(W1)));
+        assertThat(topology.hasLostAllReplicas(topology.partition(t(1)).orElseThrow()))
+                .isTrue();
+        assertThat(TopologyCodec.decode(TopologyCodec.encode(topology))).isEqualTo(topology);
+    }
+
+    @Test
+    void aPartitionWhoseMajorityHasSurvivedIsNotForced() {
+        var group = Membership.ofVoters(W1, W2, E1);
+        Topology last = cluster.topology().toBuilder()
+                .update(t(0), old -> PartitionInfo.bootstrapped(t(0), group.voters())
+                        .withSlots(old.slots()))
+                .build();
+        var ends = Map.of(t(0), new ReplicaEnd(SlotRange.evenPart(0, 2), new Term(1), 90, 1, group));
+        var forced = failOver(last, ends, ends);
+
+        PartitionInfo kept = forced.topology().partition(t(0)).orElseThrow();
+        assertThat(kept.recovering()).isFalse();
+        assertThat(kept.voters()).containsExactly(W1, W2);
+        assertThat(forced.sources().get(t(0)).isComplete()).isTrue();
+    }
+
+    @Test
+    void aSplitThatOnlyTheLogOfOneSurvivorHasIsKept() {
+        SlotRange slots = SlotRange.evenPart(0, 2);
+        var split = Map.of(
+                t(0), new ReplicaEnd(Halving.lowerHalf(slots), new Term(1), 91, 1, Membership.NONE),
+                t(2), new ReplicaEnd(Halving.upperHalf(slots), new Term(1), 91, 1, Membership.NONE));
+        Topology topology =
+                failOver(withLearners(), Map.of(t(0), end(0, 1, 90)), split).topology();
+
+        assertThat(topology.partition(t(2)).orElseThrow().slots()).isEqualTo(Halving.upperHalf(slots));
+        assertThat(topology.partitionsOn(W2)).extracting(PartitionInfo::id).containsExactly(t(0), t(2));
+        assertThat(topology.moves().inProgress()).as("a partition that splits cannot move").isEmpty();
+    }
+
+    @Test
+    void theVotersRegionStartsOnlyAfterItHasHeardFromTheRegionThatMayHaveReplacedIt() {
+        assertThat(new Regions(cluster.topology()).silentRegions(E1, Set.of()))
+                .as("west has no replicas yet")
+                .isEmpty();
+        var regions = new Regions(withLearners());
+        assertThat(regions.silentRegions(E1, cluster.upBut("w1", "w2"))).containsExactly("west");
+        assertThat(regions.silentRegions(E1, Set.of(W2))).isEmpty();
+        assertThat(regions.silentRegions(W1, Set.of())).isEmpty();
+    }
+
+    private void create(String table) {
+        cluster.accept(AdminRequests.createTable(
+                table, OptionalInt.of(2), OptionalInt.of(3), TableOptions.getDefaultInstance()));
+    }
+
+    private PartitionId t(int partition) {
+        return cluster.id("t", partition);
+    }
+
+    private Topology withLearners() {
+        return cluster.topology().toBuilder()
+                .update(t(0), partition -> partition.with(ReplicaInfo.learner(W1)).with(ReplicaInfo.learner(W2)))
+                .build();
+    }
+
+    private static ReplicaEnd end(int partition, long term, long index) {
+        var group = new Membership(List.of(E1, id("e2"), id("e3")), List.of(W1, W2));
+        return new ReplicaEnd(SlotRange.evenPart(partition, 2), new Term(term), index, 1, group);
+    }
+
+    private static ForcedTopology failOver(
+            Topology last, Map<PartitionId, ReplicaEnd> onW1, Map<PartitionId, ReplicaEnd> onW2) {
+        var survivors = new ForcedTopology.Survivors(last, Map.of(W1, onW1, W2, onW2), Set.of());
+        return ForcedTopology.inRegion("west", survivors, "new", 0);
+    }
+}

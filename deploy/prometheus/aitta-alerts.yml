@@ -50,6 +50,14 @@ groups:
           summary: "The replica of {{ $labels.table }}/{{ $labels.partition }} on {{ $labels.replica }} lacks {{ $value }} entries"
           description: "Its disk or its network cannot keep up, or it is receiving a snapshot."
 
+      - alert: AittaLearnerLags
+        expr: max by (replica) (aitta_learner_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A learner on {{ $labels.replica }} is {{ $value }} seconds behind"
+          description: "Its reads are that old, and a failover to its region would lose those writes. See aitta region list."
+
       - alert: AittaRequestsFail
         expr: >-
           sum(rate(aitta_request_duration_seconds_count{outcome=~"unavailable|late|unknown|overloaded|fault"}[5m]))

@@ -18,8 +18,6 @@ final class PrimaryRole {
     static final long NO_ACK = Long.MIN_VALUE;
 
     private static final long NEVER = RaftNode.NEVER;
-    /** A peer that is far behind has at most this many messages from the binlog in flight. */
-    private static final int CATCH_UP_MESSAGES = 4;
     /** A peer is nearly caught up if its missing entries fit in this many messages. */
     private static final long NEAR_MESSAGES = 4;
     /** After this many failed binlog reads for a peer, the entries are treated as lost. */
@@ -36,6 +34,7 @@ final class PrimaryRole {
     private final LogIndex termStart;
 
     private final Map<NodeId, Progress> peers = new LinkedHashMap<>();
+    private long lastAppendedAt;
     private long commitNoticeAt = NEVER;
     private long leaseConfirmedAt = NO_ACK;
 
@@ -139,13 +138,14 @@ final class PrimaryRole {
     }
 
     /**
-     * Whether a peer has almost caught up: it lacks at most {@code maxUncommitted} entries, and their bytes fit into
-     * {@link #NEAR_MESSAGES} messages.
+     * Whether a peer has almost caught up: it lacks at most {@code maxUncommitted} entries, or only those that a busy
+     * primary has appended during a few round trips, and their bytes fit into {@link #NEAR_MESSAGES} messages.
      */
     private boolean isNear(Progress peer) {
         return peer.mode != Progress.Mode.SNAPSHOT
                 && log.covers(peer.match)
-                && peer.match.plus(config.maxUncommitted()).compareTo(log.lastIndex()) >= 0
+                && (peer.match.plus(config.maxUncommitted()).compareTo(log.lastIndex()) >= 0
+                        || peer.lagsOnlyByDistance(lastAppendedAt, config.transferNanos() / 2))
                 && log.bytesAfter(peer.match) <= NEAR_MESSAGES * config.maxAppendBytes();
     }
 
@@ -196,6 +196,7 @@ final class PrimaryRole {
     private LogIndex append(Command command, List<Ready.Outgoing> out, Ready ready, long now) {
         var entry = new Entry(log.lastIndex().next(), term, command);
         ready.events().add(new BinlogEvent.Appended(List.of(entry)));
+        lastAppendedAt = now;
         for (var peer : peers.values()) {
             replicateTo(peer, List.of(entry), out, ready, now);
         }
@@ -231,7 +232,7 @@ final class PrimaryRole {
                 && !peer.reading
                 && peer.largeBytes == 0
                 && !peer.next.isAfter(last)
-                && peer.inFlight < (peer.mode == Progress.Mode.PROBE ? 1 : config.maxInFlight())) {
+                && peer.hasCapacity(config)) {
             if (peer.needsSnapshot || !peer.next.isAfter(baseFor(peer))) {
                 offerSnapshot(peer, out, now);
             } else if (peer.next.isAfter(log.lastIndex())) {
@@ -239,7 +240,7 @@ final class PrimaryRole {
             } else if (log.isResident(peer.next)) {
                 var lacking = log.entries(peer.next, log.lastIndex(), config.maxAppendBytes());
                 send(peer, peer.next.plus(-1), lacking, out, now);
-            } else if (peer.inFlight >= CATCH_UP_MESSAGES && !isNear(peer)) {
+            } else if (!peer.hasCapacityToCatchUp() && !isNear(peer)) {
                 return;
             } else {
                 peer.reading = true;
@@ -261,7 +262,8 @@ final class PrimaryRole {
         if (entries.get(0).size() > SizeLimits.APPEND) {
             peer.largeBytes = entries.get(0).size();
         }
-        peer.sent(last, now + peer.responseTimeout(config.retransmitNanos()));
+        long bytes = entries.stream().mapToLong(Entry::size).sum();
+        peer.sent(last, bytes, now + peer.responseTimeout(config.retransmitNanos()));
     }
 
     private Ready.Outgoing appendMessage(Progress peer, LogIndex previous, List<Entry> entries, long now) {
@@ -364,6 +366,9 @@ final class PrimaryRole {
         }
         peer.lastAckedSend = Math.max(peer.lastAckedSend, reply.sentNanos());
         peer.retries = 0;
+        if (reply.sentNanos() != NO_ACK) {
+            peer.measured(Math.max(0, now - reply.sentNanos()));
+        }
         if (reply.accepted()) {
             Invariant.check(
                     !reply.index().isAfter(log.lastIndex()),
@@ -372,6 +377,7 @@ final class PrimaryRole {
                     reply.index(),
                     log.lastIndex());
             peer.accepted(reply.index(), reply.sentNanos(), baseFor(peer));
+            peer.trackLag(log.lastIndex(), now);
             if (peer.mode != Progress.Mode.SNAPSHOT && !raft.state.checkpoint().isAfter(peer.match)) {
                 peer.offer = null;
             }
@@ -390,9 +396,7 @@ final class PrimaryRole {
         advanceCommit(ready, now);
         replicateTo(peer, List.of(), ready.early(), ready, now);
         if (peer.mode != Progress.Mode.SNAPSHOT && !peer.reading) {
-            boolean waiting = peer.inFlight > 0
-                    || log.lastIndex().isAfter(peer.match)
-                    || raft.commit().isAfter(peer.commitKnown);
+            boolean waiting = log.lastIndex().isAfter(peer.match) || raft.commit().isAfter(peer.commitKnown);
             peer.retryAt = waiting ? now + peer.responseTimeout(config.retransmitNanos()) : NEVER;
         }
         if (peer.needsCommitIndex(raft.commit())) {

@@ -2,6 +2,7 @@ package io.aitta.raft;
 
 import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
+import java.util.ArrayDeque;
 import java.util.Optional;
 
 /** A peer's replication progress, as its primary knows it. */
@@ -23,6 +24,15 @@ final class Progress {
      */
     record Offer(LogIndex skipsTo, LogIndex atLeast) {}
 
+    /** A message with entries that the peer has not acknowledged. */
+    private record Sent(LogIndex last, long bytes) {}
+
+    /** A peer that is far behind may have this many messages in flight, and more while they cause no queue. */
+    private static final int MIN_CATCH_UP_MESSAGES = 4;
+
+    /** The messages in flight have at most the bytes of this many full ones: 180 MB/s at round trips of 80 ms. */
+    private static final int MAX_FULL_MESSAGES = 16;
+
     /** A large entry gets one more retransmission timeout for so many bytes. */
     private static final long BYTES_PER_TIMEOUT = 2 << 20;
 
@@ -37,8 +47,12 @@ final class Progress {
     LogIndex next;
     /** The entry to continue with if messages were lost. */
     private LogIndex resumeAt;
-    /** The number of in-flight messages that carry entries. */
-    int inFlight;
+    /** The in-flight messages that carry entries, the oldest first. */
+    private final ArrayDeque<Sent> inFlight = new ArrayDeque<>(1);
+
+    private long inFlightBytes;
+    /** Whether the peer has rejected a probe without a useful hint. The next probe then waits for the timeout. */
+    private boolean isProbeDelayed;
     /** The size of an entry in flight that is larger than a message; 0 if there is none. Nothing follows it meanwhile. */
     long largeBytes;
 
@@ -59,6 +73,19 @@ final class Progress {
     Offer offer;
     /** The latest send timestamp that the peer has echoed in a response. */
     long lastAckedSend = PrimaryRole.NO_ACK;
+
+    /** The time from a message to its response, including any queue: a moving average, and the lowest so far. */
+    private long latencyNanos;
+
+    private long lowestLatencyNanos = Long.MAX_VALUE;
+    private double catchUpMessages = MIN_CATCH_UP_MESSAGES;
+
+    /** The peer has all entries that the primary had at this time. */
+    private long hadAllAt = PrimaryRole.NO_ACK;
+    /** The end of the primary's log at the time {@link #targetAt}. When the peer reaches it, {@link #hadAllAt} advances. */
+    private LogIndex target = LogIndex.ZERO;
+
+    private long targetAt = PrimaryRole.NO_ACK;
 
     long retryAt = RaftNode.NEVER;
     int retries;
@@ -81,16 +108,75 @@ final class Progress {
         this.resumeAt = next;
     }
 
-    /** The response timeout, which backs off with each unanswered message. */
+    /**
+     * The response timeout, which backs off with each unanswered message. It includes the latency, because TCP takes a few round
+     * trips to repair a lost packet, and a timeout would send everything in flight a second time.
+     */
     long responseTimeout(long retransmitNanos) {
-        return new Backoff(retransmitNanos, 16 * retransmitNanos).delay(retries)
+        return new Backoff(retransmitNanos + 4 * latencyNanos, 16 * retransmitNanos).delay(retries)
                 + largeBytes / BYTES_PER_TIMEOUT * retransmitNanos;
     }
 
-    void sent(LogIndex last, long retryAtNanos) {
+    /**
+     * Takes the latency of a response. As in TCP Vegas, a latency near the lowest one shows that the link has no queue, so the
+     * window for catching up grows, by one message in each round trip. Otherwise it shrinks.
+     */
+    void measured(long nanos) {
+        latencyNanos += (nanos - latencyNanos) / 8;
+        lowestLatencyNanos = Math.min(lowestLatencyNanos, nanos);
+        if (!inFlight.isEmpty()) {
+            boolean hasQueue = nanos - lowestLatencyNanos >= lowestLatencyNanos / 2;
+            boolean isUsed = inFlight.size() + 1 >= (int) catchUpMessages && inFlight.size() <= MAX_FULL_MESSAGES;
+            catchUpMessages += (isUsed && !hasQueue ? 1 : -1) / catchUpMessages;
+            catchUpMessages = Math.max(MIN_CATCH_UP_MESSAGES, Math.min(MAX_FULL_MESSAGES, catchUpMessages));
+        }
+    }
+
+    /** Whether another message with entries may be sent. */
+    boolean hasCapacity(RaftConfig config) {
+        return mode == Mode.PROBE
+                ? inFlight.isEmpty() && !isProbeDelayed
+                : inFlight.size() < config.maxInFlight()
+                        && inFlightBytes < (long) MAX_FULL_MESSAGES * config.maxAppendBytes();
+    }
+
+    /** Whether a peer that is far behind may be sent another message from the binlog. */
+    boolean hasCapacityToCatchUp() {
+        return inFlight.size() < (int) catchUpMessages;
+    }
+
+    /** Called after each acknowledgement, with the end of the primary's log. */
+    void trackLag(LogIndex lastIndex, long nowNanos) {
+        if (!target.isAfter(match)) {
+            hadAllAt = targetAt;
+            target = lastIndex;
+            targetAt = nowNanos;
+        }
+    }
+
+    /**
+     * Whether the peer lacks only the entries of its last few round trips, however many those are.
+     *
+     * @param appendedAtNanos when the primary appended its last entry
+     * @param limitNanos a longer lag is too long at any distance
+     */
+    boolean lagsOnlyByDistance(long appendedAtNanos, long limitNanos) {
+        return hadAllAt != PrimaryRole.NO_ACK
+                && appendedAtNanos - hadAllAt < 4 * Math.min(lowestLatencyNanos, limitNanos / 4);
+    }
+
+    void sent(LogIndex last, long bytes, long retryAtNanos) {
         next = last.next();
-        inFlight++;
+        inFlight.add(new Sent(last, bytes));
+        inFlightBytes += bytes;
         retryAt = retryAtNanos;
+    }
+
+    private void forgetInFlight() {
+        inFlight.clear();
+        inFlightBytes = 0;
+        largeBytes = 0;
+        isProbeDelayed = false;
     }
 
     /** Records that the commit index was sent in a message that covers the log up to {@code last}. */
@@ -111,14 +197,17 @@ final class Progress {
     void accepted(LogIndex index, long sentNanos, LogIndex base) {
         needsSnapshot = false;
         mayHaveLostData = false;
-        inFlight = Math.max(0, inFlight - 1);
         if (sentNanos >= commitSentNanos) {
             commitKnown = LogIndex.max(commitKnown, LogIndex.min(commitSent, index));
         }
         match = LogIndex.max(match, index);
+        while (!inFlight.isEmpty() && !inFlight.peek().last().isAfter(match)) {
+            inFlightBytes -= inFlight.remove().bytes();
+        }
         boolean reachesLog = match.compareTo(base) >= 0;
         if (mode != Mode.SNAPSHOT || reachesLog) {
             if (mode == Mode.SNAPSHOT) {
+                forgetInFlight();
                 next = match.next();
                 resumeAt = next;
             }
@@ -149,8 +238,8 @@ final class Progress {
         var from = LogIndex.max(tryFrom, match.next());
         boolean makesProgress = mode == Mode.REPLICATE || resumeAt.isAfter(from);
         mode = Mode.PROBE;
-        inFlight = makesProgress ? 0 : 1;
-        largeBytes = 0;
+        forgetInFlight();
+        isProbeDelayed = !makesProgress;
         next = from;
         resumeAt = from;
     }
@@ -160,6 +249,8 @@ final class Progress {
         resumeAt = LogIndex.ZERO.next();
         restart();
         match = LogIndex.ZERO;
+        hadAllAt = PrimaryRole.NO_ACK;
+        targetAt = PrimaryRole.NO_ACK;
         snapshotRequest = request;
         countsFrom = nowNanos;
     }
@@ -176,8 +267,7 @@ final class Progress {
     /** Treats all in-flight messages as lost. */
     void restart() {
         mode = Mode.PROBE;
-        inFlight = 0;
-        largeBytes = 0;
+        forgetInFlight();
         reading = false;
         next = resumeAt;
         retryAt = RaftNode.NEVER;
@@ -187,6 +277,9 @@ final class Progress {
     void announced() {
         restart();
         mayHaveLostData = true;
+        // A new connection may take another route.
+        latencyNanos = 0;
+        lowestLatencyNanos = Long.MAX_VALUE;
         commitKnown = LogIndex.ZERO;
         commitSent = LogIndex.ZERO;
         commitSentNanos = Long.MAX_VALUE;

@@ -10,13 +10,13 @@ import io.aitta.common.SizeLimits;
  * @param staggerNanos delay between the elections of one voter and the next, in the order of preference
  * @param electionRetryNanos delay before a failed election is retried, or votes are requested again; it doubles with
  *     each attempt, up to 8 times this value
- * @param retransmitNanos delay before an unacknowledged message is resent; it doubles with each retry, up to 16 times
- *     this value
+ * @param retransmitNanos delay before an unacknowledged message is resent, in addition to four times the peer's latency;
+ *     the sum doubles with each retry, up to 16 times this value
  * @param commitNoticeNanos delay until an idle group is told the last commit index
  * @param transferNanos timeout for a primary transfer
  * @param maxAppendBytes maximum bytes of entries in a message, at most {@link SizeLimits#APPEND}; a larger entry is
  *     sent alone
- * @param maxInFlight maximum number of in-flight messages to a peer
+ * @param maxInFlight maximum number of in-flight messages to a peer; fewer if they are large
  * @param maxUncommitted maximum number of uncommitted entries
  */
 public record RaftConfig(

@@ -40,7 +40,7 @@ final class Bench {
     static RaftConfig defaults() {
         long ms = 1_000_000;
         return new RaftConfig(
-                1000 * ms, 100 * ms, 100 * ms, 300 * ms, 200 * ms, 20 * ms, 1000 * ms, SizeLimits.APPEND, 16, 64);
+                1000 * ms, 100 * ms, 100 * ms, 300 * ms, 200 * ms, 20 * ms, 1000 * ms, SizeLimits.APPEND, 64, 64);
     }
 
     /** A replica that was just started with an empty disk. Leases of 1000 ms and 100 ms of drift. */

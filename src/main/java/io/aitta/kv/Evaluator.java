@@ -68,7 +68,8 @@ import java.util.function.ToIntFunction;
  * keys pile up. Other operations share those entries, unless they are queued behind an operation that has to wait.
  *
  * <p>A {@link Request} is evaluated up to some operation, and is never continued in another entry. So whatever is committed
- * of it is a prefix, and its sender can keep its writes in order.
+ * of it is a prefix, and its sender can keep its writes in order. A request that was sent before the previous one had its
+ * outcomes is evaluated only if nothing of the previous one has to be sent again.
  *
  * <p>An operation of that prefix may be <em>deferred</em> instead of waiting for the disk: see {@link Deferral}.
  *
@@ -115,6 +116,9 @@ public final class Evaluator {
             .build()
             .toByteArray();
 
+    private static final Outcome OUT_OF_TURN =
+            Rejected.outcome(ErrorReason.INVALID_SESSION, "the previous batch of the session is not complete");
+
     private static final int INDEX_BITS = 44;
 
     /** A lane that has not polled for this long is gone. */
@@ -124,7 +128,8 @@ public final class Evaluator {
      * A batch of one lane.
      *
      * @param stamp a request with the same stamp gets the same outcomes, and one with a lower sequence number is rejected.
-     *     Null if the request is never sent again
+     *     If it acknowledges some sequence numbers, but not the previous one, the request is conditional: see
+     *     {@link SessionTable#isInTurn}. Null if the request is never sent again
      * @param operations each a serialized {@code aitta.record.v1.Operation}; must not be modified afterwards
      * @param tags one for each operation, as {@link Deferral} explains. Empty if no operation may be deferred
      */
@@ -563,6 +568,9 @@ public final class Evaluator {
             if (known.isPresent()) {
                 return responses.add(replay(request, rows.parse(Outcome.parser(), known.get())));
             }
+            if (stamp != null && !sessions.isInTurn(stamp)) {
+                return responses.add(replay(request, OUT_OF_TURN));
+            }
             var outcomes = new ArrayList<byte[]>(request.operations().size());
             var kept = BatchOutcome.newBuilder();
             var deferredConnections = new HashSet<Integer>();
@@ -588,10 +596,25 @@ public final class Evaluator {
                             0,
                             Outcome.newBuilder().setBatch(kept).build().toByteArray(),
                             timestampMillis);
+                    if (outcomes.size() == request.operations().size()
+                            && outcomes.stream().noneMatch(this::mustBeSentAgain)) {
+                        sessions.markComplete(stamp);
+                    }
                 }
             }
             isStarved &= outcomes.isEmpty();
             return outcomes.size() == request.operations().size();
+        }
+
+        /** Must cover every outcome after which a lane returns the operation to its queue. */
+        private boolean mustBeSentAgain(byte[] outcome) {
+            var kind = Operations.kindOf(outcome);
+            return kind == Outcome.KindCase.DEFERRED
+                    || kind == Outcome.KindCase.REJECTED
+                            && rows.parse(Outcome.parser(), outcome)
+                                            .getRejected()
+                                            .getReason()
+                                    == ErrorReason.WRONG_PARTITION;
         }
 
         /** An operation does not overtake a deferred one of its connection. */

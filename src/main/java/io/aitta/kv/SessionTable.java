@@ -418,6 +418,26 @@ public final class SessionTable {
                 .toByteArray();
     }
 
+    /**
+     * Whether a lane's batch that has no outcome yet may be evaluated. It may if it acknowledges the previous batch, or nothing
+     * at all. Otherwise it is conditional, and the previous batch must have been {@linkplain #markComplete marked} as complete.
+     */
+    boolean isInTurn(SessionStamp stamp) {
+        if (stamp.getAcknowledgedBelow() == stamp.getSequence() || stamp.getAcknowledgedBelow() == 0) {
+            return true;
+        }
+        var session = find(stamp.getClientId());
+        return session != null && session.completeSequence == stamp.getSequence() - 1;
+    }
+
+    /**
+     * Notes that the lane will send no operation of a batch again. The batch must have just been {@link #remember remembered}.
+     * The mark is not stored: without it, a conditional batch is rejected, which is always safe.
+     */
+    void markComplete(SessionStamp stamp) {
+        sessions.get(stamp.getClientId()).completeSequence = stamp.getSequence();
+    }
+
     /** Keeps the outcome of an operation that was applied. */
     void remember(SessionStamp stamp, int keysChecksum, byte[] outcome, long timestampMillis) {
         remember(stamp, keysChecksum, outcome, timestampMillis, false);
@@ -608,6 +628,8 @@ public final class SessionTable {
         long acknowledgedBelow;
         long startedMillis;
         boolean isMailbox;
+        /** See {@link SessionTable#markComplete}; 0 if no batch was marked since the session was loaded. */
+        long completeSequence;
         /** The size of the session's outcomes in bytes. */
         long bytes;
 

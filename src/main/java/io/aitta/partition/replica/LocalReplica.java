@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Pipelining;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
@@ -116,6 +117,9 @@ public final class LocalReplica {
 
     /** Whether the log takes the next batch before the earlier ones are committed. */
     volatile boolean batchesMayOverlap;
+
+    /** Decides whether it is worth proposing a batch that is not full before the earlier ones are committed. */
+    final Pipelining pipelining = new Pipelining();
 
     /** Whether requests wait in the {@link Replica} actor, so that {@link ReplicaLog} must wake it after each step. */
     volatile boolean requestsWait;

@@ -378,7 +378,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     // ---- starting and stopping the log -------------------------------------------------------------------------
 
     private void startLog() {
-        inFlight = new InFlightWrites(replicaContext.replicas().clock()::nanos, replicaContext.metrics());
+        inFlight = new InFlightWrites(replicaContext.replicas().clock()::nanos, replicaContext.metrics(), local.pipelining);
         requests.onLogStarted();
         var log = getContext()
                 .spawnAnonymous(

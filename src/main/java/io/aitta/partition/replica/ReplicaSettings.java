@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.Pipelining;
 import io.aitta.common.SizeLimits;
 import io.aitta.config.ConfigSection;
 import io.aitta.config.Settings;
@@ -22,6 +23,9 @@ public record ReplicaSettings(
     private static final Duration MINUTE = Duration.ofMinutes(1);
     private static final int MIB = 1 << 20;
 
+    /** Each uncommitted entry is sent at once, or it would take a second round trip. */
+    private static final int MAX_MESSAGES_IN_FLIGHT = Pipelining.MAX_IN_FLIGHT;
+
     /**
      * @throws io.aitta.config.ConfigException if a setting is invalid; the message names its key and the allowed
      *     values
@@ -40,7 +44,7 @@ public record ReplicaSettings(
                         nanos(replication, "commit-notice"),
                         nanos(replication, "transfer-limit"),
                         SizeLimits.APPEND,
-                        16,
+                        MAX_MESSAGES_IN_FLIGHT,
                         replication.integer("uncommitted-batches", 1, 10_000)),
                 new ReplicaLimits(
                         replication.integer("queued-writes", 1, 1_000_000),

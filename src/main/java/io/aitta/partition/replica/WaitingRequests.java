@@ -144,6 +144,7 @@ final class WaitingRequests {
         }
 
         throttle.batchWent(now);
+        local.pipelining.sent(now);
         proposing = batch;
         proposed++;
         local.log.tell(new ReplicaLog.Propose(batch, mostOperations));
@@ -151,16 +152,16 @@ final class WaitingRequests {
 
     /**
      * Whether the next batch may be proposed. While a batch is not committed, later writes are collected, unless they
-     * fill a batch. The cost of a batch hardly depends on its size, so under load fewer and larger batches have a
-     * higher throughput.
+     * fill a batch or the other voters are far away: see {@link io.aitta.common.Pipelining}.
      */
     private boolean mayProposeNext(Status status) {
         long uncommitted = status.lastIndex().value() - status.commitIndex().value();
-        return uncommitted == 0
-                ? !writes.isEmpty()
-                : writes.fillBatch()
-                        && local.batchesMayOverlap
-                        && uncommitted < replicaContext.replication().maxUncommitted();
+        if (writes.isEmpty() || uncommitted == 0) {
+            return !writes.isEmpty();
+        }
+        return local.batchesMayOverlap
+                && uncommitted < replicaContext.replication().maxUncommitted()
+                && (writes.fillBatch() || local.pipelining.allowsAnother(uncommitted, local.nowNanos()));
     }
 
     void onAppended(Appended appended) {

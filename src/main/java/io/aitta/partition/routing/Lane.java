@@ -1,5 +1,6 @@
 package io.aitta.partition.routing;
 
+import io.aitta.common.Pipelining;
 import com.google.common.collect.Lists;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 
 /**
@@ -29,6 +31,11 @@ import java.util.function.Predicate;
  * <p>A batch has the next sequence number of the lane's session. If its outcome is unknown, it is sent again as it is, and
  * the primary returns the first outcomes. A later batch makes the primary reject it. The models are TigerBeetle's client
  * sessions and Oxia's batcher. The lock of its {@link TableLanes} guards it.
+ *
+ * <p>Over a long distance ({@link Pipelining}), further batches follow the first without waiting for its outcomes, as with
+ * Kafka's idempotent producer. Such a batch is <em>conditional</em>: the primary evaluates it only if it has evaluated the
+ * previous batch completely, so that none of that batch's writes returns to the queue. Therefore, whenever writes of a batch
+ * return to the queue, all later batches have had no effect and never will, and return to the queue behind them.
  *
  * <p>A write that would make the primary wait for the disk comes back {@linkplain Deferral deferred}. It then stays in the
  * queue, with all later writes of its connection, until the primary has loaded their rows. Other connections pass it.
@@ -58,13 +65,6 @@ final class Lane {
     private static final Rejection LATE =
             new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the write was begun");
 
-    private enum State {
-        READY,
-        SENT,
-        /** The last attempt has failed, and the next sweep makes another. */
-        PAUSED
-    }
-
     private static final class Batch {
         final List<QueuedWrite> writes = new ArrayList<>();
         final List<byte[]> operations = new ArrayList<>();
@@ -78,6 +78,18 @@ final class Lane {
 
         /** Whether one of the writes has a script, which may keep the primary busy beyond the deadlines. */
         boolean hasScript;
+
+        /** Whether it was sent behind a batch with a script. */
+        boolean isBehindScript;
+
+        long sequence;
+        boolean isInFlight;
+
+        /** Whether a conditional batch may follow it. A full batch is often cut short, so what follows would be wasted. */
+        boolean mayBeFollowed = true;
+
+        /** The primary's response, while earlier batches still lack theirs; otherwise null. */
+        List<WriteReply> outcomes;
 
         /**
          * Such a batch is never sent again. The prefix that was acknowledged may be lost, and another attempt could then
@@ -101,12 +113,18 @@ final class Lane {
 
     private final LaneWaiters waiters;
 
-    private State state = State.READY;
+    private final Pipelining pipelining = new Pipelining();
 
-    /** Null unless it is in flight or in doubt. */
-    private Batch batch;
+    /** Whether the last attempt has failed. The next sweep then makes another. */
+    private boolean isPaused;
 
-    /** The stamp of the last batch. */
+    /**
+     * The batches that are in flight, in doubt, or whose outcomes wait for those of earlier batches. Invariant: they belong to
+     * the current session, and their sequence numbers are consecutive.
+     */
+    private final List<Batch> batches = new ArrayList<>(1);
+
+    /** The lane's session, with the sequence number of the last batch that was made. */
     private SessionStamp session;
 
     /** What a write is told at its deadline. */
@@ -128,7 +146,7 @@ final class Lane {
 
     void add(QueuedWrite write) {
         queue.add(write);
-        if (state == State.READY) {
+        if (batches.isEmpty() || mayPipeline()) {
             table.markReady(this);
         }
     }
@@ -143,32 +161,58 @@ final class Lane {
 
     // ---- sending ------------------------------------------------------------------------------------------------
 
-    /** Sends the batch that is in doubt, or else a new one. */
+    /** Sends the batches that are in doubt, and then a new one if it may. */
     void send() {
-        if (state != State.READY) {
+        advance();
+        if (isPaused) {
             return;
         }
-        if (batch == null || batch.writes.stream().noneMatch(QueuedWrite::isNeeded)) {
-            batch = nextBatch();
+        if (!batches.isEmpty() && !batches.get(0).isInFlight) {
+            batches.stream()
+                    .filter(batch -> !batch.isInFlight && batch.outcomes == null)
+                    .forEach(this::attempt);
         }
-        if (batch != null) {
-            state = State.SENT;
-            // The primary may see the batch for the first time, long after the deadlines of some of its writes.
-            var operations = new ArrayList<>(batch.operations);
-            for (int i = 0; i < operations.size(); i++) {
-                if (!batch.writes.get(i).isNeeded()) {
-                    operations.set(i, new byte[0]);
-                }
+        var next = batches.isEmpty() || !queue.isEmpty() && mayPipeline() ? nextBatch() : null;
+        if (next != null) {
+            batches.add(next);
+            attempt(next);
+        }
+    }
+
+    private boolean mayPipeline() {
+        var last = batches.get(batches.size() - 1);
+        return last.mayBeFollowed
+                && last.isInFlight
+                && pipelining.allowsAnother(batches.size(), table.node.clock.nanos())
+                && table.node.allowsConditionalBatches.getAsBoolean();
+    }
+
+    private void attempt(Batch batch) {
+        batch.isInFlight = true;
+        // The primary may see the batch for the first time, long after the deadlines of some of its writes.
+        var operations = new ArrayList<>(batch.operations);
+        for (int i = 0; i < operations.size(); i++) {
+            if (!batch.writes.get(i).isNeeded()) {
+                operations.set(i, new byte[0]);
             }
-            var attempt =
-                    new Lanes.Attempt(partition, session, batch.isFast(), operations, batch.tags, attemptDeadline());
-            table.later(() -> table.node.sender.send(attempt, replies -> table.change(() -> take(replies))));
         }
+        // The primary recognizes a conditional batch by the fact that it does not acknowledge the previous one.
+        var stamp = session.toBuilder()
+                .setSequence(batch.sequence)
+                .setAcknowledgedBelow(batches.get(0).sequence)
+                .build();
+        boolean isConditional = batch != batches.get(0);
+        long now = table.node.clock.nanos();
+        pipelining.sent(now);
+        var attempt =
+                new Lanes.Attempt(partition, stamp, batch.isFast(), operations, batch.tags, attemptDeadline(batch));
+        table.later(() -> table.node.sender.send(
+                attempt, replies -> table.change(() -> take(batch, isConditional, now, replies))));
     }
 
     /** Null if there is nothing to send. */
     private Batch nextBatch() {
-        if (table.followSplits(this)) {
+        if (batches.isEmpty() && table.followSplits(this)) {
             redistribute();
         }
         var next = new Batch();
@@ -181,6 +225,7 @@ final class Lane {
                 continue;
             }
             if (!mayJoin(write, next, bytes)) {
+                next.mayBeFollowed = false;
                 break;
             }
             expire(write, now);
@@ -199,11 +244,10 @@ final class Lane {
         if (next.writes.isEmpty()) {
             return null;
         }
-        long sequence = session.getSequence() + 1;
-        session = session.toBuilder()
-                .setSequence(sequence)
-                .setAcknowledgedBelow(sequence)
-                .build();
+        next.mayBeFollowed &= !next.isFast() && bytes < MAX_BYTES;
+        next.isBehindScript = batches.stream().anyMatch(earlier -> earlier.hasScript);
+        next.sequence = session.getSequence() + 1;
+        session = session.toBuilder().setSequence(next.sequence).build();
         return next;
     }
 
@@ -211,9 +255,9 @@ final class Lane {
      * A write to all keys ends its batch: if it comes back after a split, later writes must not have been applied. The
      * writes that were let ahead of a slow call do not share its entry, or they would still wait for it.
      */
-    private static boolean mayJoin(QueuedWrite write, Batch next, long bytes) {
+    private boolean mayJoin(QueuedWrite write, Batch next, long bytes) {
         if (next.writes.isEmpty()) {
-            return true;
+            return batches.isEmpty() || !write.call.isFast;
         }
         var last = next.writes.get(next.writes.size() - 1);
         return next.writes.size() < MAX_OPERATIONS
@@ -223,13 +267,13 @@ final class Lane {
                 && (write.call == last.call || !write.call.hasFilledEntry);
     }
 
-    private long attemptDeadline() {
+    private long attemptDeadline(Batch batch) {
         long now = table.node.clock.nanos();
         long least = Long.MAX_VALUE;
         long most = Long.MIN_VALUE;
         for (var write : batch.writes) {
             if (write.isNeeded()) {
-                boolean isInOvertime = isLate(write, now) && !isOverdue(write, now);
+                boolean isInOvertime = isLate(write, now) && !isOverdue(batch, write, now);
                 long left = write.hasDeadline() && !isInOvertime ? write.deadlineNanos - now : DEFAULT_ATTEMPT_NANOS;
                 least = Math.min(least, left);
                 most = Math.max(most, left);
@@ -240,63 +284,98 @@ final class Lane {
 
     // ---- responses ----------------------------------------------------------------------------------------------
 
-    private void take(List<WriteReply> replies) {
-        if (batch == null) {
-            // The lane was closed.
+    /** @param wasConditional whether the batch was behind another one when this attempt was sent */
+    private void take(Batch batch, boolean wasConditional, long sentAtNanos, List<WriteReply> replies) {
+        if (!batches.contains(batch)) {
+            // Its writes have returned to the queue with those of an earlier batch, or the lane was closed.
             return;
         }
+        batch.isInFlight = false;
         var first = replies.get(0);
-        state = State.READY;
+        boolean isBatchRejected = first instanceof WriteReply.Done done && done.is(Outcome.KindCase.BATCH_REJECTED);
         if (first instanceof WriteReply.Unknown unknown) {
-            takeUnknown(unknown);
+            takeUnknown(batch, unknown);
+        } else if (wasConditional && (isBatchRejected || first instanceof Rejection)) {
+            // Whatever the reason is, it counts only if it also rejects these writes when they are first in the lane.
+            if (batch.doubt == null) {
+                dissolveFrom(batches.indexOf(batch));
+            }
         } else if (first instanceof Rejection rejection) {
-            takeRejection(rejection);
-        } else if (first instanceof WriteReply.Done done && done.is(Outcome.KindCase.BATCH_REJECTED)) {
-            var rejected = done.decode().getBatchRejected();
+            takeRejection(batch, rejection);
+        } else if (isBatchRejected) {
+            var rejected = ((WriteReply.Done) first).decode().getBatchRejected();
             beginSession(rejected.getSessionsFromMillis());
             if (batch.doubt != null) {
-                giveUp(write -> true, "the partition has forgotten the session in which the write was sent");
+                giveUp((any, write) -> true, "the partition has forgotten the session in which the write was sent");
             }
-            dissolve();
+            dissolveFrom(0);
         } else {
-            takeOutcomes(replies);
+            if (!batch.isFast()) {
+                pipelining.completed(sentAtNanos, table.node.clock.nanos());
+            }
+            batch.outcomes = replies;
+            advance();
         }
         table.markReady(this);
     }
 
-    private void takeUnknown(WriteReply.Unknown unknown) {
-        state = batch.doubt == null ? State.READY : State.PAUSED;
-        batch.doubt = unknown.message();
-        long now = table.node.clock.nanos();
-        giveUp(write -> batch.isFast() || isOverdue(write, now), batch.doubt);
+    /** Removes the first batches, as far as they have their outcomes, or nobody waits for them any more. */
+    private void advance() {
+        while (!batches.isEmpty() && !batches.get(0).isInFlight) {
+            var first = batches.get(0);
+            if (first.outcomes == null && first.writes.stream().anyMatch(QueuedWrite::isNeeded)) {
+                return;
+            }
+            batches.remove(0);
+            if (first.outcomes != null) {
+                takeOutcomes(first, first.outcomes);
+            }
+        }
     }
 
-    private void takeRejection(Rejection rejection) {
+    private void takeUnknown(Batch batch, WriteReply.Unknown unknown) {
+        isPaused |= batch.doubt != null && batch == batches.get(0);
+        batch.doubt = unknown.message();
+        long now = table.node.clock.nanos();
+        giveUp((its, write) -> its == batch && (batch.isFast() || isOverdue(batch, write, now)), batch.doubt);
+    }
+
+    /** @param batch the first one. If it is in doubt, the later ones are too */
+    private void takeRejection(Batch batch, Rejection rejection) {
         boolean isFinal = rejection.reason() == ErrorReason.DISK_FULL;
         Predicate<QueuedWrite> fails = write -> !write.call.isPatient && OUTAGES.contains(rejection.reason());
         if (rejection.reason() != ErrorReason.DEADLINE_EXCEEDED) {
             obstacle = isFinal ? LATE : rejection;
-            state = isFinal && batch.doubt == null ? State.READY : State.PAUSED;
+            isPaused = !isFinal || batch.doubt != null;
         }
         long now = table.node.clock.nanos();
         if (batch.doubt != null) {
             // "Not begun before the deadline" holds for this attempt only.
             boolean isLate = rejection.reason() == ErrorReason.DEADLINE_EXCEEDED;
-            Predicate<QueuedWrite> timesOut = isLate ? write -> isOverdue(write, now) : write -> isLate(write, now);
-            giveUp(fails.or(timesOut), isLate ? batch.doubt : rejection.message());
+            giveUp(
+                    (its, write) -> fails.test(write) || (isLate ? isOverdue(its, write, now) : isLate(write, now)),
+                    isLate ? batch.doubt : rejection.message());
         } else {
             batch.writes.stream().filter(write -> isFinal).forEach(write -> complete(write, rejection));
-            dissolve();
+            dissolveFrom(0);
         }
         queue.stream().filter(fails).forEach(write -> complete(write, rejection));
     }
 
-    /** Returns the writes of a batch that had no effect to the queue. */
-    private void dissolve() {
-        if (batch.doubt == null) {
-            releaseNewWaiters(batch.writes);
+    /**
+     * Returns the writes of the batches from a position on to the queue. The batch at that position must have had no effect
+     * and never have any, which then holds for the later ones too. Otherwise all their writes must be complete.
+     */
+    private void dissolveFrom(int position) {
+        while (batches.size() > position) {
+            var writes = batches.remove(batches.size() - 1).writes;
+            releaseNewWaiters(writes);
+            putBack(writes);
         }
-        putBack(batch.writes);
+        if (position > 0) {
+            // The next sequence number would leave a gap.
+            batches.get(position - 1).mayBeFollowed = false;
+        }
     }
 
     private void releaseNewWaiters(List<QueuedWrite> unwritten) {
@@ -309,10 +388,10 @@ final class Lane {
 
     private void putBack(List<QueuedWrite> writes) {
         Lists.reverse(writes).forEach(queue::addFirst);
-        batch = null;
     }
 
-    private void takeOutcomes(List<WriteReply> replies) {
+    /** @param batch has just been removed from the front of {@link #batches} */
+    private void takeOutcomes(Batch batch, List<WriteReply> replies) {
         obstacle = LATE;
         var writes = batch.writes;
         var loaded = batch.loaded;
@@ -335,6 +414,9 @@ final class Lane {
             }
         }
         var rest = writes.subList(replies.size(), writes.size());
+        if (!rest.isEmpty() || !deferred.isEmpty() || !misrouted.isEmpty()) {
+            dissolveFrom(0);
+        }
         releaseNewWaiters(rest);
         putBack(rest);
         var lastCall = writes.get(replies.size() - 1).call;
@@ -363,10 +445,8 @@ final class Lane {
     /** Takes the primary's notice. One that is late or repeated only makes writes be sent too early. */
     void loaded(int connection) {
         if (loadingUntilNanos.remove(connection) == null) {
-            if (batch != null) {
-                batch.loaded.add(connection);
-            }
-        } else if (state == State.READY) {
+            batches.forEach(batch -> batch.loaded.add(connection));
+        } else {
             table.markReady(this);
         }
     }
@@ -405,7 +485,7 @@ final class Lane {
         table.followSplits(this);
         redistribute();
         if (queue.stream().anyMatch(misrouted.get(0)::equals)) {
-            state = State.PAUSED;
+            isPaused = true;
             obstacle = new Rejection(
                     ErrorReason.WRONG_PARTITION,
                     "a partition of table '" + partition.table()
@@ -431,25 +511,25 @@ final class Lane {
         long now = table.node.clock.nanos();
         queue.forEach(write -> expire(write, now));
         queue.removeIf(write -> !write.isNeeded());
-        if (batch != null) {
-            long before = state == State.SENT ? now - GRACE_NANOS : now;
+        if (!batches.isEmpty()) {
+            long before = batches.get(0).isInFlight ? now - GRACE_NANOS : now;
             giveUp(
-                    write -> isOverdue(write, before),
+                    (batch, write) -> isOverdue(batch, write, before),
                     "no response from partition " + partition + " before the deadline");
         }
         waiters.sweep(now);
         if (loadingUntilNanos.values().removeIf(until -> until - now <= 0)) {
             table.markReady(this);
         }
-        if (state == State.PAUSED) {
-            state = State.READY;
+        if (isPaused) {
+            isPaused = false;
             table.markReady(this);
         }
     }
 
     /** Whether {@link #sweep} has nothing to do until the lane is changed. */
     boolean isIdle() {
-        return queue.isEmpty() && batch == null && state == State.READY && waiters.isIdle();
+        return queue.isEmpty() && batches.isEmpty() && !isPaused && waiters.isIdle();
     }
 
     private static boolean isLate(QueuedWrite write, long nowNanos) {
@@ -461,8 +541,8 @@ final class Lane {
      * script, so such a batch gets as much more time as the script can earn. Any sign of an outage ends it at its deadline.
      * A caller that is not patient has chosen its own deadline, and gets no more time.
      */
-    private boolean isOverdue(QueuedWrite write, long nowNanos) {
-        boolean getsOvertime = batch.hasScript && write.call.isPatient;
+    private static boolean isOverdue(Batch batch, QueuedWrite write, long nowNanos) {
+        boolean getsOvertime = (batch.hasScript || batch.isBehindScript) && write.call.isPatient;
         long overtimeNanos = getsOvertime ? (TimeLimit.MAX_SCRIPT_FACTOR - 1) * write.call.timeoutNanos : 0;
         return isLate(write, nowNanos - overtimeNanos);
     }
@@ -474,9 +554,13 @@ final class Lane {
         }
     }
 
-    /** Tells writes of the batch that their outcome is unknown. */
-    private void giveUp(Predicate<QueuedWrite> which, String why) {
-        batch.writes.stream().filter(which).forEach(write -> complete(write, new WriteReply.Unknown(why)));
+    /** Tells writes of the batches that their outcome is unknown. */
+    private void giveUp(BiPredicate<Batch, QueuedWrite> which, String why) {
+        for (var batch : batches) {
+            batch.writes.stream()
+                    .filter(write -> which.test(batch, write))
+                    .forEach(write -> complete(write, new WriteReply.Unknown(why)));
+        }
     }
 
     /** Ends all writes and waits, because the table was dropped. */
@@ -485,9 +569,7 @@ final class Lane {
         List.copyOf(waiters.all()).forEach(waiter -> waiters.end(waiter, gone));
         queue.forEach(write -> complete(write, gone));
         queue.clear();
-        if (batch != null) {
-            giveUp(write -> true, gone.message());
-            batch = null;
-        }
+        giveUp((batch, write) -> true, gone.message());
+        batches.clear();
     }
 }

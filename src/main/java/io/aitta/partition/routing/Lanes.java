@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /** The way of all writes from this node to the primaries: a {@link Lane} for each partition. Thread-safe, never blocks. */
@@ -59,17 +60,27 @@ final class Lanes {
     /** Asks for a call of {@link #sweep}. */
     final Runnable sweepSoon;
 
+    /** Whether every possible primary knows conditional batches: see {@link Lane}. Once true, it stays true. */
+    final BooleanSupplier allowsConditionalBatches;
+
     /** By the first partition of their table. */
     private final Map<PartitionId, TableLanes> tables = new ConcurrentHashMap<>();
 
     private final AtomicLong ids = new AtomicLong();
 
-    Lanes(NodeId self, NodeClock clock, Placements placements, Sender sender, Runnable sweepSoon) {
+    Lanes(
+            NodeId self,
+            NodeClock clock,
+            Placements placements,
+            Sender sender,
+            Runnable sweepSoon,
+            BooleanSupplier allowsConditionalBatches) {
         this.self = self;
         this.clock = clock;
         this.placements = placements;
         this.sender = sender;
         this.sweepSoon = sweepSoon;
+        this.allowsConditionalBatches = allowsConditionalBatches;
     }
 
     /** See {@link io.aitta.partition.replica.PartitionAccess#write}. */

@@ -107,7 +107,13 @@ public final class PartitionRouter implements PartitionAccess {
         this.placements = placements;
         this.refs = refs;
         this.bulkReads = bulkReads;
-        this.lanes = new Lanes(self, replicas.clock(), placements, this::sendWrite, this::sweepSoon);
+        this.lanes = new Lanes(
+                self,
+                replicas.clock(),
+                placements,
+                this::sendWrite,
+                this::sweepSoon,
+                () -> replicas.isEnabled(Feature.CONDITIONAL_BATCHES));
         replicas.onLost(this::nodeLost);
     }
 

@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The lanes of one table, and which of them has which slots. A lane gives slots to its children only between two batches,
+ * The lanes of one table, and which of them has which slots. A lane gives slots to its children only while it has no batch in flight,
  * together with the writes that wait for them. So the writes to a slot keep their order across splits, whatever the callers
  * know of the topology. Its lock guards the lanes and their writes.
  */

@@ -2,13 +2,19 @@
  * Sends writes and all kinds of reads to a replica that may serve them, on this node or another one. Start at
  * {@link io.aitta.partition.routing.PartitionRouter}.
  *
- * <p><b>Order holds by construction</b>, because nothing follows a batch before its outcome is known. A batch has the
+ * <p><b>Order holds by construction</b>, because no batch takes effect before the previous one is complete. A batch has the
  * next number of its lane's session ({@code SessionTable}). If its response is lost, the lane sends it again, to
  * whichever replica is primary by then, and gets the first outcomes. A later number makes the primary reject it. After
  * a split, a lane hands slots to its children between two batches, with the writes that wait for them
  * ({@code TableLanes}). A write's outcome is unknown only if its deadline passes first; a gRPC client then retries it
  * under its own session. With {@code Acknowledgement.FAST} the response is sent when the primary's disk has the entry,
  * so the write may be lost with the primary. It has no session, and is not sent again.
+ *
+ * <p><b>Over a long distance, batches overlap</b> ({@code Pipelining}), so that a write does not wait for the round trip of
+ * the batch before it. A batch that is sent before the previous one has its outcomes is conditional. The primary evaluates
+ * it only if it has itself evaluated the previous batch, and has not cut it short, deferred a write or rejected one as
+ * misrouted. Otherwise the batch has no effect, and its writes go again behind those that are left. So the result is always
+ * one that a single batch in flight could have had. A new primary rejects what it cannot check, which costs a round trip.
  *
  * <p><b>Cold writes wait in their lane</b>, not at the primary, where they would hold up the batch of all connections. The
  * primary gives such a write the outcome "deferred", and likewise the later writes of its connection in that batch
@@ -44,7 +50,7 @@
  * <h2>Where things are decided</h2>
  *
  * <ul>
- *   <li>How many writes form a log entry: {@code Lane}, {@code Replica}, {@code WriteQueue}, {@code Evaluator}.
+ *   <li>How many writes form a log entry: {@code Lane}, {@code Pipelining}, {@code WaitingRequests}, {@code Evaluator}.
  * </ul>
  */
 package io.aitta.partition.routing;

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
@@ -27,7 +28,8 @@ import org.slf4j.LoggerFactory;
  * log, use {@code -Daitta.shell.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}.
  *
  * <p>The worlds with odd seeds set aside random requests, as if their rows were not in memory. Worlds with a planted bug do
- * not, so the seeds that find those bugs do not depend on cold reads.
+ * not, so the seeds that find those bugs do not depend on cold reads. Likewise, the nodes of every third world without a bug
+ * are so far apart that their batches overlap.
  */
 @Tag("seeded")
 class ShellSimulationTest {
@@ -104,6 +106,7 @@ class ShellSimulationTest {
         List<String> trace = new ArrayList<>();
         try (var world = new ShellWorld(seed, planted, directory.resolve(name + "-" + seed), trace::add)) {
             world.hasColdReads = planted == ShellBug.NONE && seed % 2 != 0;
+            world.distanceNanos = planted == ShellBug.NONE && seed % 3 == 2 ? MILLISECONDS.toNanos(6) : 0;
             world.run();
             return trace;
         } catch (AssertionError | RuntimeException broken) {

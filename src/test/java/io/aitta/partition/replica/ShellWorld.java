@@ -69,6 +69,9 @@ final class ShellWorld implements AutoCloseable {
     /** Whether the processes that start from now on set aside random requests: see {@link SimulatedColdReads}. */
     boolean hasColdReads;
 
+    /** The time that each message between nodes takes in addition to the usual fraction of a millisecond. */
+    long distanceNanos;
+
     private AssertionError failure;
     private boolean isQuiet;
     private long tasks;
@@ -200,7 +203,7 @@ final class ShellWorld implements AutoCloseable {
             arrive.accept(from);
             return;
         }
-        long delay = 50_000 + random.nextInt(isQuiet || random.nextInt(50) > 0 ? 500_000 : 60_000_000);
+        long delay = distanceNanos + 50_000 + random.nextInt(isQuiet || random.nextInt(50) > 0 ? 500_000 : 60_000_000);
         long arrival = Math.max(lastArrival.getOrDefault(link, 0L), time.nanos() + delay);
         lastArrival.put(link, arrival);
         time.after(arrival - time.nanos(), () -> {

@@ -27,5 +27,14 @@ enum LaneBug {
     PUT_BACK_IS_REPEATED,
 
     /** The primary evaluates a connection's next write although it has deferred an earlier one. */
-    DEFERRED_WRITE_IS_OVERTAKEN
+    DEFERRED_WRITE_IS_OVERTAKEN,
+
+    /** The primary evaluates a conditional batch whatever became of the previous one. */
+    CONDITION_IS_IGNORED,
+    /** A batch that the primary has cut short counts as complete, so the next one is evaluated. */
+    CUT_BATCH_COUNTS_AS_COMPLETE,
+    /** A batch with a deferred write counts as complete. */
+    DEFERRED_BATCH_COUNTS_AS_COMPLETE,
+    /** A batch with a write for slots that were split off counts as complete. */
+    MISROUTED_BATCH_COUNTS_AS_COMPLETE
 }

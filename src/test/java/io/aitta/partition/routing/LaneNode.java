@@ -53,7 +53,7 @@ final class LaneNode implements Placements {
         this.world = world;
         this.name = name;
         var clock = new NodeClock(world::nowMillis, world.time::nanos);
-        this.lanes = new Lanes(new NodeId(name), clock, this, this::send, this::sweepSoon);
+        this.lanes = new Lanes(new NodeId(name), clock, this, this::send, this::sweepSoon, () -> true);
         learn();
         world.within(50, this::sweep);
     }
@@ -227,14 +227,16 @@ final class LaneNode implements Placements {
     /** A message may be lost or very late. Usually the sender is then told that the connection was lost. */
     private void transmit(Runnable disconnect, Runnable arrive) {
         if (!world.happens(0.06)) {
-            world.within(world.isQuiet ? 2 : world.pick(List.of(2, 2, 20)), arrive);
+            long jitterNanos = world.random.nextLong(MILLI * (world.isQuiet ? 2 : world.pick(List.of(2, 2, 20))));
+            world.time.after((world.isQuiet ? 0 : world.distanceNanos) + jitterNanos, arrive);
             return;
         }
         if (world.random.nextInt(8) > 0) {
             disconnect.run();
         }
         if (world.random.nextInt(3) > 0) {
-            world.within(world.pick(List.of(100, 500, 3_000)), arrive);
+            long delayNanos = world.random.nextLong(MILLI * world.pick(List.of(100, 500, 3_000)));
+            world.time.after(world.distanceNanos + delayNanos, arrive);
         }
     }
 

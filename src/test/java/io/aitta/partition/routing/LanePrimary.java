@@ -25,6 +25,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -70,6 +71,9 @@ final class LanePrimary {
     private final Map<List<Object>, Item> registered = new LinkedHashMap<>();
 
     private final Set<SessionStamp> committedStamps = new HashSet<>();
+
+    /** For each session, the last batch that a planted bug takes for complete. */
+    private final Map<ByteString, Long> wronglyComplete = new HashMap<>();
 
     private Evaluator evaluator;
     private boolean isTimerActive;
@@ -151,6 +155,10 @@ final class LanePrimary {
             var batch = new Evaluated(queue.remove(0), outcomes);
             entry.batches.add(batch);
             loadDeferred(batch);
+            if (isWronglyComplete(batch)) {
+                var stamp = batch.received.attempt.stamp();
+                wronglyComplete.put(stamp.getClientId(), stamp.getSequence());
+            }
             if (batch.received.attempt.fast() && outcomes.stream().noneMatch(Operations::isRejection)) {
                 batch.received.respond.accept(Collections.nCopies(outcomes.size(), new WriteReply.Ordered(1)));
             }
@@ -197,10 +205,33 @@ final class LanePrimary {
         return poll.isPresent();
     }
 
+    private boolean isWronglyComplete(Evaluated batch) {
+        var attempt = batch.received.attempt;
+        return attempt.stamp() != null
+                && !isRejectedAsWhole(batch)
+                && switch (world.planted) {
+                    case CUT_BATCH_COUNTS_AS_COMPLETE -> batch.outcomes.size() < attempt.operations().size();
+                    case DEFERRED_BATCH_COUNTS_AS_COMPLETE -> batch.outcomes.stream().anyMatch(Deferral::isDeferred);
+                    case MISROUTED_BATCH_COUNTS_AS_COMPLETE ->
+                        batch.outcomes.stream().anyMatch(outcome -> new WriteReply.Done(outcome, 0).isMisrouted());
+                    default -> false;
+                };
+    }
+
+    private static boolean isRejectedAsWhole(Evaluated batch) {
+        return Operations.kindOf(batch.outcomes.get(0)) == Outcome.KindCase.BATCH_REJECTED;
+    }
+
+    private boolean ignoresConditionOf(SessionStamp stamp) {
+        return stamp.getAcknowledgedBelow() < stamp.getSequence()
+                && (world.planted == LaneBug.CONDITION_IS_IGNORED
+                        || wronglyComplete.getOrDefault(stamp.getClientId(), 0L) == stamp.getSequence() - 1);
+    }
+
     private Evaluator.Request requestOf(Lanes.Attempt attempt) {
         var stamp = attempt.stamp();
         var operations = attempt.operations();
-        if (world.planted == LaneBug.RESEND_OVERTAKES && stamp != null) {
+        if (stamp != null && (world.planted == LaneBug.RESEND_OVERTAKES || ignoresConditionOf(stamp))) {
             stamp = stamp.toBuilder().clearAcknowledgedBelow().build();
         } else if (world.planted == LaneBug.WAITER_LOSES_PLACE) {
             operations = operations.stream().map(LanePrimary::withoutPlace).toList();
@@ -265,8 +296,11 @@ final class LanePrimary {
 
     private void followWaiters(Evaluated batch) {
         var attempt = batch.received.attempt;
-        boolean isFirst =
-                attempt.stamp() != null && batch.received.node.startsWith("n") && committedStamps.add(attempt.stamp());
+        boolean isFirst = attempt.stamp() != null
+                && batch.received.node.startsWith("n")
+                && !isRejectedAsWhole(batch)
+                && committedStamps.add(
+                        attempt.stamp().toBuilder().clearAcknowledgedBelow().build());
         for (int i = 0; isFirst && i < attempt.operations().size(); i++) {
             var operation = decode(attempt.operations().get(i));
             if (operation.hasCancel()) {
@@ -393,9 +427,14 @@ final class LanePrimary {
         }
     }
 
+    private static String describe(SessionStamp stamp) {
+        boolean isConditional = stamp.getAcknowledgedBelow() < stamp.getSequence();
+        return stamp.getSequence() + (isConditional ? " (conditional)" : "");
+    }
+
     static String describe(Lanes.Attempt attempt) {
         return "to " + attempt.partition() + ", sequence "
-                + (attempt.stamp() == null ? "none" : attempt.stamp().getSequence()) + ": "
+                + (attempt.stamp() == null ? "none" : describe(attempt.stamp())) + ": "
                 + attempt.operations().stream()
                         .map(LanePrimary::decode)
                         .toList()

@@ -49,6 +49,9 @@ final class LaneWorld {
     /** Then the nodes have several connections, and the primaries defer some of their operations. */
     final boolean hasSlowDisks;
 
+    /** The least time that a message takes until the quiet phase. Unless it is 0, the lanes send conditional batches. */
+    final long distanceNanos;
+
     final VirtualTime time = new VirtualTime();
     final LaneLedger ledger = new LaneLedger(this);
 
@@ -80,6 +83,7 @@ final class LaneWorld {
         this.hasTinyMailboxes = random.nextInt(4) == 0;
         this.evictsSessions = random.nextInt(3) == 0 || hasTinyMailboxes;
         this.hasSlowDisks = seed % 3 == 0;
+        this.distanceNanos = (seed / 2 % 2 == 0 ? 0 : pick(List.of(6, 20))) * MILLI;
         this.heap = new HeapBudget(share -> share == HeapShare.SESSIONS && seed % 2 == 0 ? 0 : Long.MAX_VALUE);
     }
 

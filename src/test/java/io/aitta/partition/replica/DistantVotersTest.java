@@ -1,0 +1,96 @@
+package io.aitta.partition.replica;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.NodeId;
+import io.aitta.kv.Operations;
+import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The latency of one connection's writes to real replicas that are 30 ms apart, in virtual time. */
+@Tag("slow")
+class DistantVotersTest {
+    private static final long ROUND_TRIP_MILLIS = 30;
+
+    /** Two fsyncs, and the jitter of four messages. */
+    private static final long OVERHEAD_MILLIS = 5;
+
+    private static final int WRITES = 100;
+    private static final byte[] SET = Operations.set(ByteString.copyFromUtf8("k"), ByteString.EMPTY, null);
+
+    @TempDir
+    Path directory;
+
+    private ShellWorld world;
+
+    @BeforeEach
+    void start() {
+        world = new ShellWorld(1, ShellBug.NONE, directory, event -> {});
+        world.distanceNanos = MILLISECONDS.toNanos(ROUND_TRIP_MILLIS) / 2;
+        world.startQuietly();
+        pass(2_000);
+        assertThat(world.primary().orElseThrow().id).isEqualTo(new NodeId("n1"));
+    }
+
+    @AfterEach
+    void stop() {
+        world.close();
+    }
+
+    @Test
+    void aWriteDoesNotWaitForTheRoundTripOfEarlierOnes() {
+        assertThat(latenciesThrough("n1")).allMatch(millis -> millis <= ROUND_TRIP_MILLIS + OVERHEAD_MILLIS);
+    }
+
+    @Test
+    void aForwardedWriteAddsOnlyTheWayToThePrimaryAndBack() {
+        assertThat(latenciesThrough("n2")).allMatch(millis -> millis <= 2 * ROUND_TRIP_MILLIS + OVERHEAD_MILLIS);
+    }
+
+    /** A primary of release 0.1.0 would evaluate a conditional batch whatever became of the previous one. */
+    @Test
+    void aLaneHasOneBatchInFlightUntilTheUpgradeIsFinalized() {
+        assertThat(latenciesThrough("n3")).anyMatch(millis -> millis > 3 * ROUND_TRIP_MILLIS);
+    }
+
+    /** Sends a write every 11 ms. Returns the latencies in milliseconds, except while the distance is being measured. */
+    private List<Long> latenciesThrough(String node) {
+        var process = world.node(new NodeId(node)).process().orElseThrow();
+        var partition = world.topology.anyPartition();
+        var latencies = new ArrayList<Long>();
+        var replies = new ArrayList<WriteReply>();
+        for (int i = 0; i < 2 * WRITES; i++) {
+            world.time.after(MILLISECONDS.toNanos(11L * i), () -> {
+                long begun = world.time.nanos();
+                process.router
+                        .write(partition, SET, Acknowledgement.QUORUM, process.deadline(MILLISECONDS.toNanos(1_000)))
+                        .thenAccept(reply -> {
+                            replies.add(reply);
+                            latencies.add(NANOSECONDS.toMillis(world.time.nanos() - begun));
+                        });
+            });
+        }
+        pass(4_000);
+        assertThat(replies)
+                .hasSize(2 * WRITES)
+                .map(reply -> ((WriteReply.Done) reply).decode().getSet().getVersion())
+                .isSorted()
+                .doesNotHaveDuplicates();
+        return latencies.subList(WRITES, 2 * WRITES);
+    }
+
+    private void pass(long millis) {
+        world.until(world.time.nanos() + MILLISECONDS.toNanos(millis));
+    }
+}

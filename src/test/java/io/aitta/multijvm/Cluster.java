@@ -374,6 +374,15 @@ final class Cluster implements AutoCloseable {
         links.cut(one.address, other.address);
     }
 
+    /** See {@link Links#delay}. Call it before the nodes start. */
+    Cluster withRoundTrip(Duration roundTrip) {
+        if (!plan.cuttable()) {
+            throw new IllegalStateException("plan the cluster with cuttable links");
+        }
+        links.delay(roundTrip);
+        return this;
+    }
+
     /** Breaks all connections between two nodes; they may connect again at once. */
     void resetConnections(NodeProcess one, NodeProcess other) {
         links.reset(one.address, other.address);

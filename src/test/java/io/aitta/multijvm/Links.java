@@ -1,23 +1,32 @@
 package io.aitta.multijvm;
 
+import com.google.common.util.concurrent.Uninterruptibles;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.io.SequenceInputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Enumeration;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * A proxy for the connections between nodes, which can cut pairs of nodes off from each other. Each node has two addresses
  * in 127.0.0.0/8: other nodes connect to the first, and this class forwards their connections to the same port of the
  * second, where the node really listens. The source address of a connection tells which node has opened it. While a pair is
  * cut, its data is neither delivered nor rejected, as in a network that drops packets. It is delivered once the link
- * heals.
+ * heals. It can also delay all data, as a long link does.
  */
 final class Links implements AutoCloseable {
     private static final int BUFFER_BYTES = 64 << 10;
@@ -34,6 +43,10 @@ final class Links implements AutoCloseable {
     private final Map<Socket, Pair> sockets = new ConcurrentHashMap<>();
     private final Set<ServerSocket> servers = ConcurrentHashMap.newKeySet();
     private volatile boolean closed;
+    private volatile long delayNanos;
+
+    /** @param bytes empty at the end of the stream */
+    private record Chunk(byte[] bytes, long dueNanos) {}
 
     /**
      * Opens a port on which other nodes reach a node.
@@ -46,6 +59,14 @@ final class Links implements AutoCloseable {
         servers.add(server);
         var real = new InetSocketAddress(realAddress, port);
         daemon("link-to-" + address, () -> accept(server, address, real));
+    }
+
+    /**
+     * Delays the connections that are opened from now on. Each round trip varies by a tenth. One read in 200 takes two more
+     * round trips and holds up what follows, as a packet does that TCP has to retransmit.
+     */
+    void delay(Duration roundTrip) {
+        delayNanos = roundTrip.toNanos() / 2;
     }
 
     void cut(String a, String b) {
@@ -103,7 +124,7 @@ final class Links implements AutoCloseable {
 
     private void forward(Socket from, Socket to, Pair pair) {
         var buffer = new byte[BUFFER_BYTES];
-        try (InputStream in = from.getInputStream();
+        try (InputStream in = delayNanos == 0 ? from.getInputStream() : delayed(from.getInputStream());
                 OutputStream out = to.getOutputStream()) {
             for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
                 awaitHealed(pair);
@@ -115,6 +136,49 @@ final class Links implements AutoCloseable {
         } finally {
             close(from);
             close(to);
+        }
+    }
+
+    /** Reads ahead on another thread, so that the delay does not limit the bandwidth. */
+    private InputStream delayed(InputStream in) {
+        var chunks = new LinkedBlockingQueue<Chunk>();
+        daemon("link-delay", () -> readAhead(in, chunks));
+        return new SequenceInputStream(new Enumeration<>() {
+            private boolean hasEnded;
+
+            @Override
+            public boolean hasMoreElements() {
+                return !hasEnded;
+            }
+
+            @Override
+            public InputStream nextElement() {
+                var chunk = Uninterruptibles.takeUninterruptibly(chunks);
+                Uninterruptibles.sleepUninterruptibly(Duration.ofNanos(chunk.dueNanos() - System.nanoTime()));
+                hasEnded = chunk.bytes().length == 0;
+                return new ByteArrayInputStream(chunk.bytes());
+            }
+        }) {
+            /** The superclass would read to the end of the stream. */
+            @Override
+            public void close() throws IOException {
+                in.close();
+            }
+        };
+    }
+
+    private void readAhead(InputStream in, Queue<Chunk> chunks) {
+        var buffer = new byte[BUFFER_BYTES];
+        var random = ThreadLocalRandom.current();
+        try {
+            for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+                double factor = random.nextDouble(0.9, 1.1) + (random.nextInt(200) == 0 ? 4 : 0);
+                chunks.add(new Chunk(Arrays.copyOf(buffer, n), System.nanoTime() + (long) (factor * delayNanos)));
+            }
+        } catch (IOException e) {
+            // One side is gone, and so is the connection.
+        } finally {
+            chunks.add(new Chunk(new byte[0], System.nanoTime() + delayNanos));
         }
     }
 

@@ -34,7 +34,7 @@ import java.util.function.Function;
  * <p>{@link #verify} checks the promises: the history of the few keys is linearizable, no acknowledged write is lost, every
  * increment was counted once, sessions never went back, and the watch has reported every change.
  */
-final class Load implements AutoCloseable {
+public final class Load implements AutoCloseable {
     static final Duration DEADLINE = Duration.ofSeconds(1);
 
     private static final int CLIENTS = 4;
@@ -168,6 +168,11 @@ final class Load implements AutoCloseable {
         return new Load(cluster::client, table, random, deadline).begin();
     }
 
+    /** @param clients creates a client with a given deadline. The caller closes the clients */
+    public static Load on(Function<Duration, AittaClient> clients, String table, Random random, Duration deadline) {
+        return new Load(clients, table, random, deadline).begin();
+    }
+
     static Load on(AittaExtension aitta, String table, Random random) {
         return new Load(deadline -> aitta.newClient(client -> client.deadline(deadline)), table, random, DEADLINE)
                 .begin();
@@ -249,7 +254,7 @@ final class Load implements AutoCloseable {
     // ---- for the tests ------------------------------------------------------------------------------------------
 
     /** Returns when every client has completed enough operations to use all its keys; fails if that takes too long. */
-    void awaitProgress() {
+    public void awaitProgress() {
         awaitProgress(PROGRESS_OPERATIONS);
     }
 
@@ -278,7 +283,7 @@ final class Load implements AutoCloseable {
     }
 
     /** Stops the clients, and checks the responses that they received against the data in the table. */
-    void verify() {
+    public void verify() {
         stop();
         var result = Linearizability.check(history);
         verify(result, result.isLinearizable());
@@ -341,7 +346,7 @@ final class Load implements AutoCloseable {
         return follower.repeated();
     }
 
-    String summary() {
+    public String summary() {
         long operations =
                 workers.stream().mapToLong(worker -> worker.done.get()).sum();
         long slowest = workers.stream()

@@ -22,7 +22,13 @@ import picocli.CommandLine.Option;
 /** The program behind {@code deploy/compare}: a {@link Trial} of each {@link Contender}, and then a {@link Report}. */
 @Command(
         name = "deploy/compare",
-        subcommands = {ApplicationCompare.class, LargeCompare.class, RecoveryTrial.class},
+        subcommands = {
+            ApplicationCompare.class,
+            LargeCompare.class,
+            RecoveryTrial.class,
+            DistanceCompare.class,
+            RegionsTrial.class
+        },
         sortOptions = false,
         usageHelpWidth = 100,
         description = {

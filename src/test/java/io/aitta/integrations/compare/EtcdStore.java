@@ -19,6 +19,7 @@ import io.etcd.jetcd.api.TxnRequest;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import java.io.Closeable;
+import java.net.InetSocketAddress;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,7 +35,11 @@ final class EtcdStore implements PlainStore, Closeable {
     private final KVGrpc.KVFutureStub kv;
 
     EtcdStore(int port) {
-        channel = NettyChannelBuilder.forAddress(NodePlan.HOST, port)
+        this(NodePlan.HOST, port);
+    }
+
+    EtcdStore(String host, int port) {
+        channel = NettyChannelBuilder.forAddress(new InetSocketAddress(host, port))
                 .usePlaintext()
                 .directExecutor()
                 .build();
@@ -95,7 +100,7 @@ final class EtcdStore implements PlainStore, Closeable {
                 : Optional.of(new VersionedValue(response.getKvs(0).getValue(), VERSION));
     }
 
-    private static <T> CompletionStage<T> stage(ListenableFuture<T> call) {
+    static <T> CompletionStage<T> stage(ListenableFuture<T> call) {
         var stage = new CompletableFuture<T>();
         Runnable complete = () -> {
             try {

@@ -435,12 +435,21 @@ public final class SessionTable {
      * The mark is not stored: without it, a conditional batch is rejected, which is always safe.
      */
     void markComplete(SessionStamp stamp) {
-        sessions.get(stamp.getClientId()).completeSequence = stamp.getSequence();
+        var session = sessions.get(stamp.getClientId());
+        if (session != null) {
+            session.completeSequence = stamp.getSequence();
+        }
     }
 
-    /** Keeps the outcome of an operation that was applied. */
+    /**
+     * Keeps the outcome of an operation that was applied. Its session may have been evicted since {@link #respond}, by the
+     * sessions and mailboxes that the same batch has used. It then stays expired: a new session under that id would lack the
+     * earlier outcomes, and apply their operations again.
+     */
     void remember(SessionStamp stamp, int keysChecksum, byte[] outcome, long timestampMillis) {
-        remember(stamp, keysChecksum, outcome, timestampMillis, false);
+        if (stamp.getStartedMillis() >= floorMillis || find(stamp.getClientId()) != null) {
+            remember(stamp, keysChecksum, outcome, timestampMillis, false);
+        }
     }
 
     /**

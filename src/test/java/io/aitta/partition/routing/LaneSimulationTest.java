@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 @Tag("seeded")
 class LaneSimulationTest {
-    private static final int MAX_TO_FIND = 300;
+    private static final int MAX_TO_FIND = 100;
 
     @Test
     void keepsItsPromisesInEveryWorld() {

@@ -35,6 +35,8 @@ public enum Feature {
     FOLLOWING_STATE(2),
     /** Backup format 5: a partition is read and stored in segments, which are compressed with LZ4. */
     BACKUP_SEGMENTS(2),
+    /** {@code backup create --follow}: its log of changes, and its reports in the topology. */
+    CONTINUOUS_BACKUP(2),
     /** {@code RedisQuery} in broadcasts, by which CLIENT LIST, PUBSUB CHANNELS, WAIT and others cover all nodes. */
     REDIS_QUERIES(2),
     /** The zones of voters and primaries, moves that promote a learner or demote a voter, and the failover to a region. */

@@ -115,6 +115,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -221,6 +222,9 @@ final class Node implements AutoCloseable {
     // As of the start.
     private boolean hadData;
     private boolean hasOrphanedBinlogs;
+
+    /** The end of its log that a continuous backup has last reported to this node, in Unix milliseconds; 0 if none. */
+    private final AtomicLong continuousBackupMillis = new AtomicLong();
 
     private HealthMonitor monitor;
     private IncomingCalls incomingCalls;
@@ -549,7 +553,8 @@ final class Node implements AutoCloseable {
                         slowThreshold,
                         router,
                         settings.limits(),
-                        OrchestratorSettings.splits(settings.config()))
+                        OrchestratorSettings.splits(settings.config()),
+                        continuousBackupMillis::set)
                 .create(orchestrator, failover);
         var scripts = new ScriptRegistry(router);
         var keyBrowser = new KeyBrowser(router, scripts, routing, settings.limits());
@@ -874,6 +879,7 @@ final class Node implements AutoCloseable {
         meters.ofRetention(replicas);
         meters.ofHeap(replicas.heap());
         meters.ofTopology(view);
+        meters.ofContinuousBackup(view, continuousBackupMillis::get);
         opened(view.subscribe(meters::countEndedMoves));
         var sampled = new SampledMeters(metrics.registry(), metricsSettings.partitions(), sources);
         system.scheduler()

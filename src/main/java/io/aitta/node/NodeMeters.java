@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
@@ -303,6 +304,19 @@ final class NodeMeters {
                             .tag("outcome", outcome.name().toLowerCase(Locale.ROOT))
                             .register(registry));
         }
+    }
+
+    /** @param reportedMillis the newest report that this node has got, which the topology has only now and then */
+    void ofContinuousBackup(TopologyView view, LongSupplier reportedMillis) {
+        gauge(
+                "aitta.backup.continuous.timestamp.seconds",
+                "Unix time until which the continuous backup can restore, as far as this node knows; 0 if there is none",
+                view,
+                source -> source.current()
+                        .lastBackup()
+                        .filter(last -> last.getContinuous())
+                        .map(last -> Math.max(last.getStartedMillis(), reportedMillis.getAsLong()) / 1e3)
+                        .orElse(0.0));
     }
 
     private boolean isOrchestrator() {

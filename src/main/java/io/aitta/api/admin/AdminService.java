@@ -76,6 +76,7 @@ import io.aitta.proto.v1.UndrainNodeRequest;
 import io.aitta.proto.v1.WatchTopologyRequest;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
@@ -96,6 +97,7 @@ record AdminService(
         CheckService checks,
         ReplicaComparison comparison,
         Function<FailOverRequest, CompletionStage<RegionFailover.Outcome>> failover,
+        LongConsumer continuousBackup,
         Call call)
         implements Admin {
     @Override
@@ -302,7 +304,12 @@ record AdminService(
 
     @Override
     public CompletionStage<ChangeResponse> recordBackup(RecordBackupRequest request) {
-        return commands.change(request, call);
+        return commands.change(request, call).thenApply(response -> {
+            if (request.getContinuous()) {
+                continuousBackup.accept(request.getStartedMillis());
+            }
+            return response;
+        });
     }
 
     @Override

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -31,6 +32,8 @@ import java.util.function.Supplier;
  *
  * @param messages the topology of {@code view} in the form that clients get
  * @param slowThreshold requests that take at least this long count as slow
+ * @param continuousBackup receives the end of the log, in Unix milliseconds, when a continuous backup reports
+ *     to this node
  */
 public record AdminServiceFactory(
         TopologyView view,
@@ -41,7 +44,8 @@ public record AdminServiceFactory(
         Duration slowThreshold,
         PartitionAccess partitions,
         LimitSettings limits,
-        SplitPolicy.Settings splits) {
+        SplitPolicy.Settings splits,
+        LongConsumer continuousBackup) {
     /**
      * @param orchestrator completed when the node has joined a cluster; requests that need the orchestrator wait for it
      */
@@ -72,6 +76,18 @@ public record AdminServiceFactory(
         var checks = new CheckService(view, messages, live, splits, planned);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
         return call -> new AdminService(
-                commands, tables, nodes, users, replicas, topology, topologyWatch, info, checks, comparison, failover, call);
+                commands,
+                tables,
+                nodes,
+                users,
+                replicas,
+                topology,
+                topologyWatch,
+                info,
+                checks,
+                comparison,
+                failover,
+                continuousBackup,
+                call);
     }
 }

@@ -85,6 +85,9 @@ final class CheckRules {
     /** A daily backup may be two hours late. The alert in deploy/prometheus has the same limit. */
     static final Duration MAX_BACKUP_AGE = Duration.ofHours(26);
 
+    /** The topology records the progress of a continuous backup every 10 minutes. */
+    static final Duration MAX_CONTINUOUS_BACKUP_AGE = Duration.ofMinutes(15);
+
     private static final long MIB = 1 << 20;
     private static final double LOW_DISK = 0.05;
     private static final int SUGGESTED_SEEDS = 3;
@@ -627,7 +630,14 @@ final class CheckRules {
     /** This leaves the verdict alone, because the schedule is not known here. */
     private void backup(RecordBackupRequest last) {
         var age = Duration.ofMillis(cluster.nowMillis() - last.getStartedMillis());
-        if (age.compareTo(MAX_BACKUP_AGE) > 0) {
+        if (last.getContinuous() && age.compareTo(MAX_CONTINUOUS_BACKUP_AGE) > 0) {
+            add(
+                    CHECK_VERDICT_HEALTHY,
+                    CHECK_KIND_BACKUP,
+                    "the continuous backup in " + last.getLocation() + " has recorded no progress for "
+                            + age.toMinutes()
+                            + " minutes; check the process that runs 'aitta backup create --follow'");
+        } else if (age.compareTo(MAX_BACKUP_AGE) > 0) {
             add(
                     CHECK_VERDICT_HEALTHY,
                     CHECK_KIND_BACKUP,

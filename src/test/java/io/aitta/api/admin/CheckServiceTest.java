@@ -237,6 +237,17 @@ class CheckServiceTest {
         assertThat(beforeRestart()).isEmpty();
     }
 
+    @Test
+    void aContinuousBackupIsMentionedAfterMinutes() {
+        var backup = RecordBackupRequest.newBuilder()
+                .setLocation("s3://b/x")
+                .setContinuous(true)
+                .setStartedMillis(System.currentTimeMillis() - 20 * 60_000);
+        view = TestViews.of(
+                view.current().toBuilder().lastBackup(backup.build()).preview());
+        assertThat(onlyFinding().getMessage()).startsWith("the continuous backup in s3://b/x has recorded no progress");
+    }
+
     private void recordBackupOfHoursAgo(int hours) {
         var backup = RecordBackupRequest.newBuilder()
                 .setLocation("s3://b/x")

@@ -49,7 +49,8 @@ public final class FakeAdmin {
                         Duration.ofMillis(100),
                         partitions,
                         limits,
-                        SplitSettings.DEFAULT)
+                        SplitSettings.DEFAULT,
+                        millis -> {})
                 .create(
                         (command, deadlineNanos) -> {
                             submitted.add(command);

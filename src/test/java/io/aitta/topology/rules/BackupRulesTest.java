@@ -37,6 +37,29 @@ class BackupRulesTest {
         assertThat(record(3, 3)).isEqualTo(3);
     }
 
+    /** Returns whether the report of a continuous backup makes a new epoch. */
+    private boolean report(int number, long minute) {
+        var report = RecordBackupRequest.newBuilder()
+                .setLocation("/backups")
+                .setNumber(number)
+                .setStartedMillis(minute * 60_000)
+                .setContinuous(true)
+                .build();
+        var next = AdminRules.apply(topology, new ByAdmin(report, Set.of(), 1, minute * 60_000));
+        topology = next.build();
+        return !next.changes().isEmpty();
+    }
+
+    @Test
+    void aContinuousBackupMakesAnEpochOnlyEveryTenMinutesAndForANewFullBackup() {
+        assertThatThrownBy(() -> report(1, 1)).hasMessageContaining("needs cluster version 2");
+        topology = topology.toBuilder().setClusterVersion(2).build();
+        assertThat(report(1, 1)).isTrue();
+        assertThat(report(1, 10)).isFalse();
+        assertThat(report(1, 11)).isTrue();
+        assertThat(report(2, 12)).isTrue();
+    }
+
     @Test
     void aTimeInTheFutureCannotSilenceTheAlert() {
         assertThatThrownBy(() -> record(100, 2)).hasMessageContaining("in the future");

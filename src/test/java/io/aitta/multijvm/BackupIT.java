@@ -9,12 +9,15 @@ import io.aitta.cli.Shell;
 import io.aitta.cli.tools.backup.BackupCreator;
 import io.aitta.cli.tools.backup.BackupRepository;
 import io.aitta.cli.tools.backup.BackupSource;
+import io.aitta.cli.tools.backup.Manifest;
+import io.aitta.cli.tools.backup.RestorableRanges;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.SetOptions;
 import io.aitta.config.Directories;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,14 +26,16 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Loses all nodes of a cluster and restores its data from backups. */
+/** Loses all nodes of a cluster and restores its data from backups, and from a continuous backup. */
 @Timeout(360)
 class BackupIT {
     private static final String TABLE = "orders";
@@ -38,12 +43,18 @@ class BackupIT {
     private static final int WRITERS = 4;
     private static final int READ_AT_ONCE = 500;
     private static final Duration LIFE = Duration.ofHours(1);
+    private static final Duration LIMIT = Duration.ofSeconds(90);
+    private static final Pattern BACKUP_METRIC =
+            Pattern.compile("(?m)^aitta_backup_continuous_timestamp_seconds\\S* [1-9]");
 
     @RegisterExtension
     final Stage stage = new Stage();
 
     @TempDir
     private Path backups;
+
+    @TempDir
+    private Path continuous;
 
     /** The last acknowledged number of each key. Some keys are written once, the counters again and again. */
     private final Map<String, Integer> acknowledged = new ConcurrentHashMap<>();
@@ -66,19 +77,32 @@ class BackupIT {
                 .set(bytes("expiring"), bytes("later"), SetOptions.DEFAULT.expiringAfter(LIFE))
                 .await();
         Map<String, Integer> beforeBackup;
+        Map<String, Integer> beforeLogEnd;
+        var follow = new FutureTask<>(() -> shell(cluster)
+                .runLine("--timeout 20s backup create " + continuous + " --follow --interval 500ms --retention 1d"));
+        var follower = new Thread(follow, "follower");
+        follower.start();
         try {
             writeOn(cluster);
+            Await.until("the continuous backup reports", LIMIT, () -> follow.isDone() || hasBackupMetric(cluster));
             backUpWhileANodeIsKilled(cluster);
             int before = acknowledged.size();
             Await.until("more is written", Duration.ofSeconds(60), () -> acknowledged.size() > before + 200);
             beforeBackup = new HashMap<>(acknowledged);
             backUpWhatChanged(cluster);
+            beforeLogEnd = new HashMap<>(acknowledged);
+            long now = System.currentTimeMillis();
+            Await.until("the changes are shipped", LIMIT, () -> follow.isDone() || restorableUntil() > now);
         } finally {
+            follower.interrupt();
             ended.set(true);
             for (var writer : writers) {
                 writer.join();
             }
         }
+
+        assertThat(follow.get().out()).as(follow.get().err()).startsWith("backup 1 of 2 tables");
+        assertThat(follow.get().status()).as(follow.get().err()).isZero();
 
         cluster.killAll();
         for (var node : cluster.nodes()) {
@@ -101,6 +125,30 @@ class BackupIT {
         assertThat(shell(another).runLine("-o json table describe " + TABLE).out())
                 .contains("2592000000");
         rejectsToOverwrite(another);
+
+        var fromLog =
+                shell(another).runLine("--timeout 20s restore " + continuous + " --table " + TABLE + " --overwrite");
+        assertThat(fromLog.out()).as(fromLog.err()).contains("from backup 1 and its log until");
+        findAll(another, beforeLogEnd);
+    }
+
+    private static boolean hasBackupMetric(Cluster cluster) {
+        return cluster.nodes().stream()
+                .flatMap(node -> node.get("/metrics").stream())
+                .anyMatch(metrics -> BACKUP_METRIC.matcher(metrics.body()).find());
+    }
+
+    /** The end of the first range, so a gap in the log would keep it from advancing. */
+    private long restorableUntil() {
+        try (var repository = BackupRepository.in(continuous)) {
+            return RestorableRanges.of(repository, repository.catalog(), Manifest.Scope.CLUSTER).stream()
+                    .flatMap(restorable -> restorable.ranges().stream())
+                    .mapToLong(RestorableRanges.Range::toMillis)
+                    .findFirst()
+                    .orElse(0);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private static Shell shell(Cluster cluster) {

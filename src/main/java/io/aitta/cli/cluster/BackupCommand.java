@@ -21,6 +21,7 @@ import io.aitta.cli.tools.backup.BackupRepository;
 import io.aitta.cli.tools.backup.BackupSource;
 import io.aitta.cli.tools.backup.BackupVerifier;
 import io.aitta.cli.tools.backup.ClusterData;
+import io.aitta.cli.tools.backup.ContinuousBackup;
 import io.aitta.cli.tools.backup.Manifest;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
@@ -30,8 +31,10 @@ import io.aitta.proto.v1.RecordBackupRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -47,6 +50,8 @@ import picocli.CommandLine.Parameters;
             BackupCommand.VerifyCommand.class,
             BackupCommand.ListCommand.class,
             BackupCommand.DescribeCommand.class,
+            BackupShowCommand.class,
+            BackupSearchCommand.class,
             BackupSalvageCommand.class
         })
 final class BackupCommand extends CommandGroup {
@@ -85,19 +90,27 @@ final class BackupCommand extends CommandGroup {
                         + "needs. A backup of the whole cluster is then recorded there, for the metric of its age. Use "
                         + "--resume to continue an interrupted one, also within a partition. Otherwise the next backup "
                         + "starts again, and deletes the unfinished one.",
+                "With --follow, the command runs until it is stopped. It ships all changes every few seconds, and makes "
+                        + "a full backup when that shortens a restore. It waits for the cluster or the location if one "
+                        + "fails, and after a restart it continues where it was. 'restore --until' then works for any "
+                        + "time that 'backup show' prints.",
                 S3_HELP
             },
             footerHeading =
-                    "JSON: {\"location\",\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"started_millis\",\"deleted\":[..],\"millis\"}",
+                    "JSON: {\"location\",\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"started_millis\",\"deleted\":[..],\"millis\"}; with --follow, a line as in 'backup list' for each full backup",
             footer = {
                 "  aitta backup create /backups/shop",
                 "  aitta backup create s3://backups/shop --keep 7",
+                "  aitta backup create s3://backups/shop --follow --retention 7d",
                 "  aitta backup create /backups/users --table users",
                 "  aitta backup create /backups/shop --full",
                 "  aitta backup create /backups/shop --resume"
             })
     static final class CreateCommand extends AdminCliCommand {
         private static final int MAX_KEEP = 10_000;
+        private static final Duration DEFAULT_INTERVAL = Duration.ofSeconds(2);
+        private static final Duration MIN_INTERVAL = Duration.ofMillis(100);
+        private static final Duration MAX_INTERVAL = Duration.ofMinutes(1);
 
         @Parameters(paramLabel = "LOCATION", description = LOCATION + " Each cluster needs its own.")
         private String location;
@@ -123,6 +136,22 @@ final class BackupCommand extends CommandGroup {
                 description = "Do not read the earlier backups that this one needs. Run 'backup verify' now and then.")
         private boolean trustsBases;
 
+        @Option(names = "--follow", description = "Keep running, and ship all changes continuously.")
+        private boolean follow;
+
+        @Option(
+                names = "--interval",
+                paramLabel = "TIME",
+                description = "With --follow: how often changes are shipped, 100ms to 1m (default: 2s).")
+        private Duration interval;
+
+        @Option(
+                names = "--retention",
+                paramLabel = "TIME",
+                description = "With --follow: for how long each point in time stays restorable, such as 7d; at least 1h. "
+                        + "Older backups and changes are deleted (default: delete none).")
+        private Duration retention;
+
         @Mixin
         private ProgressMixin progress;
 
@@ -131,12 +160,71 @@ final class BackupCommand extends CommandGroup {
             if (keep != null) {
                 Numbers.checkWithin("--keep", keep, 1, MAX_KEEP);
             }
+            checkFollowOptions();
             try (var backups = BackupRepository.open(location, io().environment())) {
+                if (follow) {
+                    return follow(backups);
+                }
                 var made = create(backups);
                 return report(backups, made, recordAndPrune(backups, made));
             } catch (BackupException | IOException e) {
                 throw failed(e);
             }
+        }
+
+        private void checkFollowOptions() {
+            if (!follow && (interval != null || retention != null)) {
+                throw CommandException.badInput(
+                        "--interval and --retention go with --follow; without it, --keep deletes old backups");
+            }
+            if (follow && (keep != null || full || resume || trustsBases)) {
+                throw CommandException.badInput("--follow decides by itself when to make a full backup and when to resume"
+                        + " one, so leave out --full, --resume and --no-verify-base; use --retention instead of --keep");
+            }
+            if (interval != null && (interval.compareTo(MIN_INTERVAL) < 0 || interval.compareTo(MAX_INTERVAL) > 0)) {
+                throw CommandException.badInput("--interval is 100ms to 1m, not " + Durations.format(interval));
+            }
+            if (retention != null && retention.compareTo(ContinuousBackup.MIN_FULL_INTERVAL) < 0) {
+                throw CommandException.badInput(
+                        "--retention is at least 1h, such as 7d, not " + Durations.format(retention));
+            }
+        }
+
+        private int follow(BackupRepository backups) throws IOException {
+            var options = new ContinuousBackup.Options(
+                    new Manifest.Scope(tableOption(), tablesOnly),
+                    interval == null ? DEFAULT_INTERVAL : interval,
+                    Optional.ofNullable(retention));
+            var source = BackupSource.of(client(), settings().timeout());
+            try (var backup = new ContinuousBackup(backups, source, options, new FollowOutput());
+                    var interrupts = InterruptHandler.onCtrlC(backup::stop)) {
+                backup.run();
+            }
+            return ExitStatus.DONE;
+        }
+
+        private final class FollowOutput implements ContinuousBackup.Listener {
+            @Override
+            public void backedUp(Manifest made) {
+                printResult(describe(made), () -> summary(made));
+                io().out().flush();
+            }
+
+            @Override
+            public void record(RecordBackupRequest request) {
+                admin().recordBackup(request);
+            }
+
+            @Override
+            public void note(String sentence) {
+                warn(sentence);
+            }
+        }
+
+        private static String describe(Manifest made) {
+            return "backup " + made.number() + " of " + Text.count(made.tables().size(), "table") + ": " + made.events()
+                    + (made.holdsAllData() ? " keys, " : " keys and changes, ") + ByteSizes.approximate(made.bytes())
+                    + ", all written before " + Instant.ofEpochMilli(made.startedMillis());
         }
 
         private Manifest create(BackupRepository backups) {
@@ -183,14 +271,9 @@ final class BackupCommand extends CommandGroup {
         }
 
         private int report(BackupRepository backups, Manifest made, List<Integer> deleted) {
-            String what = made.holdsAllData() ? "keys" : "keys and changes";
             var took = progress.elapsed();
             return printResult(
-                    "backup " + made.number() + " of "
-                            + Text.count(made.tables().size(), "table") + ": " + made.events()
-                            + " "
-                            + what + ", " + ByteSizes.approximate(made.bytes()) + ", all written before "
-                            + Instant.ofEpochMilli(made.startedMillis()) + ", in " + Durations.format(took)
+                    describe(made) + ", in " + Durations.format(took)
                             + (deleted.isEmpty() ? "" : "; deleted " + Text.count(deleted.size(), "old backup")),
                     () -> summary(made)
                             .put("location", backups.location())
@@ -209,7 +292,7 @@ final class BackupCommand extends CommandGroup {
             name = "verify",
             description = {
                 "Reads all backups in a location and reports what is corrupt or missing.",
-                "The exit code is 3 if there is corruption. This needs no cluster.",
+                "It also reads the log of a continuous backup. The exit code is 3 if there is corruption. This needs no cluster.",
                 S3_HELP
             },
             footerHeading =
@@ -354,6 +437,14 @@ final class BackupCommand extends CommandGroup {
                 .put("events", manifest.events())
                 .put("bytes", manifest.bytes())
                 .put("started_millis", manifest.startedMillis());
+    }
+
+    /** The error of the commands that need the log of a continuous backup. */
+    static CommandException noContinuousBackup(BackupRepository backups, Optional<String> table) {
+        return CommandException.notFound("there is no continuous backup "
+                + table.map(name -> "of table " + Text.quote(name) + " ").orElse("") + "in "
+                + Text.quote(backups.location())
+                + "; 'aitta backup create --follow' makes one, and 'aitta backup list' shows the other backups");
     }
 
     /** Converts a file or cluster failure to a command error. The command can be rerun. */

@@ -41,7 +41,7 @@ import picocli.CommandLine.Parameters;
         },
         footerHeading =
                 """
-        JSON: {"number","rows","bytes","expired","scripts","users","warnings":[..],"millis","tables":[{"table","as","partitions",\
+        JSON: {"number","log_until_millis","rows","bytes","expired","scripts","users","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,
         footer = {
@@ -62,7 +62,8 @@ final class RestoreCommand extends AdminCliCommand {
             names = "--until",
             paramLabel = "TIME|NUMBER",
             description = "The state to restore: a time, such as 2026-11-20T10:15:00Z, if the backups have the changes "
-                    + "until then; or the number of a backup (default: the newest backup).")
+                    + "until then, which 'backup show' tells for a continuous backup; or the number of a backup "
+                    + "(default: the newest backup, with all changes that a continuous backup has shipped since).")
     private String until;
 
     @Option(
@@ -80,7 +81,8 @@ final class RestoreCommand extends AdminCliCommand {
     @Option(
             names = "--temp-dir",
             paramLabel = "DIR",
-            description = "Where keys with later changes are assembled, one partition at a time (default: /tmp).")
+            description = "Where keys with later changes are assembled, one partition at a time, and where the "
+                    + "log of a continuous backup is sorted (default: /tmp).")
     private Path temporary = Restore.Options.DEFAULT.temporary();
 
     @Mixin
@@ -123,6 +125,7 @@ final class RestoreCommand extends AdminCliCommand {
 
     private void show(Restore.State now) {
         switch (now.phase()) {
+            case READ_LOG -> progress.update(now.done(), now.total(), () -> "reading the log of changes");
             case VERIFY -> progress.update(now.done(), now.total(), () -> "verifying the backup");
             case DRY_RUN -> progress.update(now.done(), now.total(), () -> "dry run");
             case WRITE -> progress.update(now.rows(), now.bytes(), now.done(), now.total());
@@ -147,6 +150,9 @@ final class RestoreCommand extends AdminCliCommand {
                         + (result.scripts() > 0 ? ", " + Text.count(result.scripts(), "script") : "")
                         + (result.users() > 0 ? ", " + Text.count(result.users(), "user") : "") + " from backup "
                         + result.number()
+                        + (result.logUntilMillis() > 0
+                                ? " and its log until " + Instant.ofEpochMilli(result.logUntilMillis())
+                                : "")
                         + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "") + ", in "
                         + Durations.format(took),
                 () -> Json.of(result).put("millis", took.toMillis()));

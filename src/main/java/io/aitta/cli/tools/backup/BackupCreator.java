@@ -117,7 +117,7 @@ public final class BackupCreator {
      * @throws AittaException if the cluster cannot be read
      */
     public Manifest run() throws IOException {
-        try (var lock = storage.lock().orElse(null)) {
+        try (var lock = storage.lock("lock").orElse(null)) {
             var catalog = repository.catalog();
             catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
             var resumed = options.resume() ? repository.resumable(catalog) : Optional.<Begun>empty();
@@ -126,7 +126,8 @@ public final class BackupCreator {
                 throw new BackupException("the interrupted backup had another --table or --tables-only; give the same,"
                         + " or leave out --resume to start a new backup");
             }
-            var clusterData = begun.scope().tablesOnly() ? Optional.<ClusterData>empty() : Optional.of(clusterData());
+            var clusterData =
+                    begun.scope().tablesOnly() ? Optional.<ClusterData>empty() : Optional.of(clusterData(source));
             if (resumed.isEmpty()) {
                 // Without a lock they may be in progress, and have to wait for the retention.
                 discard(lock == null ? List.of() : catalog.unfinished());
@@ -156,6 +157,16 @@ public final class BackupCreator {
         long started = source.now().toEpochMilli();
         var topology = source.topology();
         var scope = options.scope();
+        var tables = tablesIn(topology, scope);
+        catalog.manifests().forEach(manifest -> repository.checkCluster(manifest.clusterId(), topology.getClusterId()));
+        boolean full = options.full() || backupsNeeded(catalog, tables) >= options.longestChain();
+        String directory = BackupRepository.newDirectory(catalog.newest() + 1);
+        var format = BackupFormat.ofCluster(topology.getClusterVersion());
+        return new Begun(directory, topology.getClusterId(), started, full, scope, tables, format);
+    }
+
+    /** @throws BackupException if the scope names a table that does not exist */
+    static List<TableBackup> tablesIn(Topology topology, Scope scope) {
         var tables = topology.getTablesList().stream()
                 .filter(table -> isOfUsers(table) && scope.includes(table.getName()))
                 .map(table -> TableBackup.of(table, List.of()))
@@ -164,11 +175,7 @@ public final class BackupCreator {
             throw new BackupException(
                     "there is no table '" + scope.table().get() + "' in this cluster; 'aitta table list' shows all");
         }
-        checkCluster(catalog, topology.getClusterId());
-        boolean full = options.full() || backupsNeeded(catalog, tables) >= options.longestChain();
-        String directory = BackupRepository.newDirectory(catalog.newest() + 1);
-        var format = BackupFormat.ofCluster(topology.getClusterVersion());
-        return new Begun(directory, topology.getClusterId(), started, full, scope, tables, format);
+        return tables;
     }
 
     private void estimateSize(Begun begun) {
@@ -180,17 +187,6 @@ public final class BackupCreator {
         } catch (AittaException e) {
             progress.warn("the sizes of the partitions are unknown, so the time that is left may be wrong: "
                     + e.messageWithReason());
-        }
-    }
-
-    /** The schedule of a new, empty cluster must neither hide nor delete the backups that it is to be restored from. */
-    private void checkCluster(Catalog catalog, String clusterId) {
-        for (Manifest manifest : catalog.manifests()) {
-            if (!manifest.clusterId().equals(clusterId)) {
-                throw new BackupException("'" + repository.location() + "' has backups of cluster "
-                        + manifest.clusterId() + ", and this is cluster " + clusterId
-                        + "; each cluster needs a directory or prefix of its own");
-            }
         }
     }
 
@@ -207,7 +203,7 @@ public final class BackupCreator {
         return Retention.withBases(catalog, bases).size();
     }
 
-    private ClusterData clusterData() {
+    static ClusterData clusterData(BackupSource source) {
         try {
             return source.clusterData();
         } catch (AittaException e) {
@@ -219,7 +215,7 @@ public final class BackupCreator {
     }
 
     /** Returns whether this is a user table. System table names start with an underscore. */
-    private static boolean isOfUsers(Table table) {
+    static boolean isOfUsers(Table table) {
         return !table.getName().startsWith("_");
     }
 

@@ -12,6 +12,15 @@ public class BackupException extends RuntimeException {
         super(sentence, cause);
     }
 
+    /** The location has the backups of something else, so trying again cannot help. */
+    static final class Mismatch extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        Mismatch(String sentence) {
+            super(sentence);
+        }
+    }
+
     /** A file is missing or corrupt. The message names it. */
     public static final class Corrupt extends BackupException {
         private static final long serialVersionUID = 1L;

@@ -29,6 +29,7 @@ import java.util.regex.Pattern;
  *   000001-5f0c2a9e41d7/users.7/00000.records    partition 0 of the table users, which was created in epoch 7
  *   000001-5f0c2a9e41d7/users.7/00000-1.records  its next segment, if it is large
  *   000001-5f0c2a9e41d7/users.7/00000-1.records.json    for --resume: that segment was verified, and more follow
+ *   log/                                         the changes that a continuous backup ships: see {@link BackupLog}
  * </pre>
  *
  * <p>Concurrent runs are safe without a lock or a clock. Each takes the number after the newest manifest, and writes to a
@@ -139,9 +140,26 @@ public final class BackupRepository implements Closeable {
         return storage;
     }
 
+    BackupLog log() {
+        return new BackupLog(storage);
+    }
+
+    /**
+     * The backups of a new, empty cluster must neither hide nor delete those that it is to be restored from.
+     *
+     * @param stored the cluster of a backup in this repository
+     * @throws BackupException.Mismatch if it is not the cluster that is being backed up
+     */
+    void checkCluster(String stored, String clusterId) {
+        if (!stored.equals(clusterId)) {
+            throw new BackupException.Mismatch("'" + location() + "' has backups of cluster " + stored
+                    + ", and this is cluster " + clusterId + "; each cluster needs a directory or prefix of its own");
+        }
+    }
+
     /** Reads all manifests. */
     public Catalog catalog() throws IOException {
-        var names = storage.list();
+        var names = storage.list("");
         var manifests = new ArrayList<Manifest>();
         var unreadable = new TreeMap<Integer, Corrupt>();
         for (int number : numbersIn(names)) {
@@ -215,7 +233,7 @@ public final class BackupRepository implements Closeable {
 
     /** @throws BackupException if a backup with this number, or a higher one, is complete */
     void checkNotOvertaken(int number) throws IOException {
-        if (numbersIn(storage.list()).stream().anyMatch(taken -> taken >= number)) {
+        if (numbersIn(storage.list("")).stream().anyMatch(taken -> taken >= number)) {
             throw overtaken();
         }
     }

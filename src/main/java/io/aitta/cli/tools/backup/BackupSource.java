@@ -32,7 +32,8 @@ public interface BackupSource {
     ClusterData clusterData();
 
     /**
-     * Returns partitions with their sizes, which only serve to estimate the time that is left. Any may be missing.
+     * Returns partitions with their sizes and the state of their replicas, which only serve to estimate the time that
+     * is left, and to pass over idle partitions. Any may be missing.
      *
      * @param table empty for all tables
      */

@@ -23,8 +23,12 @@ interface BackupStorage extends Closeable {
     /** The path or URL of a file, for messages; that of the storage for the empty name. */
     String locate(String name);
 
-    /** The names of the files and directories at the top level, in any order. */
-    List<String> list() throws IOException;
+    /**
+     * The names of the files and directories in a directory, without its own name and in any order.
+     *
+     * @param directory empty for the top level. If it does not exist, the list is empty
+     */
+    List<String> list(String directory) throws IOException;
 
     boolean exists(String name) throws IOException;
 
@@ -39,11 +43,14 @@ interface BackupStorage extends Closeable {
     /** Deletes all files below a directory, including those that were never committed. */
     void deleteDirectory(String name) throws IOException;
 
+    /** Discards what killed processes have left of files below a directory, where a listing does not show it. */
+    void abortUploads(String directory) throws IOException;
+
     /**
-     * Excludes other backups until the result is closed, or the process exits.
+     * Excludes other backups that use the same lock, until the result is closed or the process exits.
      *
      * @return empty if the storage has no locks
      * @throws BackupException if another backup has the lock
      */
-    Optional<Closeable> lock() throws IOException;
+    Optional<Closeable> lock(String name) throws IOException;
 }

@@ -7,7 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Verifies the checksums of all backups, and that their base backups exist. Not thread-safe. */
+/**
+ * Verifies the checksums of all backups, that their base backups exist, and that the log of a continuous backup is
+ * intact. Not thread-safe.
+ */
 public final class BackupVerifier {
     /**
      * The result of the check.
@@ -55,12 +58,36 @@ public final class BackupVerifier {
                 verify(chain, manifest, table);
             }
         }
+        verifyLog();
         return new Report(
                 manifests.size(),
                 files,
                 bytes,
                 List.copyOf(problems),
                 !catalog.unfinished().isEmpty());
+    }
+
+    /** The size of the log is not known in advance, so the total grows with it. */
+    private void verifyLog() throws IOException {
+        var log = repository.log();
+        var listing = log.list();
+        files += listing.tail().size() + listing.merged().size();
+        try (var reader = log.read(listing, listing.first())) {
+            while (true) {
+                try {
+                    var batch = reader.next();
+                    if (batch == null) {
+                        return;
+                    }
+                    bytes += batch.bytes();
+                    bytesRead += batch.bytes();
+                    totalBytes += batch.bytes();
+                    listener.accept(new State(files, bytesRead, totalBytes));
+                } catch (BackupException.Corrupt corrupt) {
+                    problems.add(corrupt.getMessage());
+                }
+            }
+        }
     }
 
     private void verify(BackupChain chain, Manifest manifest, TableBackup table) throws IOException {

@@ -13,15 +13,16 @@ import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.LongConsumer;
 import org.rocksdb.Options;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 
 /**
- * Computes the rows of a partition from a full backup and later incremental ones. Keys without changes stream from the
- * full backup to the receiver. Only keys with changes, and hashes whose fields expire, are assembled in a temporary
- * database on the local disk. For one use by one thread.
+ * Computes the rows of a partition from a full backup, later incremental ones, and the log of a continuous backup. Keys
+ * without changes stream from the full backup to the receiver. Only keys with changes, and hashes whose fields expire,
+ * are assembled in a temporary database on the local disk. For one use by one thread.
  */
 final class ChangeReplay {
     /** Receives SET for a string, and for a collection EXPIRY_CHANGED followed by FIELDS_CHANGED for its rows. */
@@ -30,10 +31,17 @@ final class ChangeReplay {
         void row(Event row) throws IOException;
     }
 
+    @FunctionalInterface
+    private interface Changes {
+        /** @param mayLackKey whether the rows may lack the key of a change that needs it */
+        void accept(EventReader source, Event change, boolean mayLackKey) throws IOException, RocksDBException;
+    }
+
     private final BackupStorage storage;
     private final Path temporary;
     private final SlotRange slots;
     private final List<Link> links;
+    private final Optional<ChangeSpool> logged;
     private final long untilMillis;
     private final LongConsumer progress;
     private final ChangedKeys changed;
@@ -45,7 +53,8 @@ final class ChangeReplay {
     /**
      * @param temporary the directory in which the database is created
      * @param slots those of the partition. Files from before a split have the events of others too
-     * @param links a full backup, followed by incremental ones
+     * @param links a full backup, followed by incremental ones. Empty for a table that only the log has
+     * @param logged the changes that follow those files
      * @param untilMillis later changes are left out; in Unix milliseconds
      * @param progress is called after each record. Its arguments add up to the size of the files
      */
@@ -54,31 +63,37 @@ final class ChangeReplay {
             Path temporary,
             SlotRange slots,
             List<Link> links,
+            Optional<ChangeSpool> logged,
             long untilMillis,
             LongConsumer progress) {
         this.storage = storage;
         this.temporary = temporary;
         this.slots = slots;
         this.links = links;
+        this.logged = logged;
         this.untilMillis = untilMillis;
         this.progress = progress;
-        this.changed = new ChangedKeys(links.stream()
+        long changesInFiles = links.stream()
                 .flatMap(link -> link.file().segments().stream())
                 .filter(Segment::changes)
                 .mapToLong(Segment::events)
-                .sum());
+                .sum();
+        this.changed =
+                new ChangedKeys(changesInFiles + logged.map(ChangeSpool::events).orElse(0L));
     }
 
     /** @throws BackupException if the temporary database fails */
     void run(Rows rows) throws IOException {
         try (resources) {
-            findChangedKeys();
+            forEachChange(bytes -> progress.accept(0), (source, change, mayLackKey) -> changed.add(change));
             if (!changed.isEmpty()) {
                 // An unusable directory must fail the restore before the first row is written.
                 database();
             }
-            readFullBackup(rows);
-            applyChanges();
+            if (!links.isEmpty()) {
+                readFullBackup(rows);
+            }
+            forEachChange(progress, this::apply);
             if (database != null) {
                 database.forEach(rows);
             }
@@ -87,12 +102,22 @@ final class ChangeReplay {
         }
     }
 
-    private void findChangedKeys() throws IOException {
+    /** Reads the changes that the restore needs, in their order. */
+    private void forEachChange(LongConsumer bytesRead, Changes receiver) throws IOException, RocksDBException {
         for (Link link : links) {
-            try (var changes = new SegmentEvents(storage, link, true, bytes -> progress.accept(0))) {
+            try (var changes = new SegmentEvents(storage, link, true, bytesRead)) {
                 for (Event change = changes.next(); change != null; change = changes.next()) {
                     if (isWanted(link, change)) {
-                        changed.add(change);
+                        receiver.accept(changes, change, hasSeveralSnapshots(link));
+                    }
+                }
+            }
+        }
+        if (logged.isPresent()) {
+            try (var changes = logged.get().read(bytesRead)) {
+                for (Event change = changes.next(); change != null; change = changes.next()) {
+                    if (isInSlots(change)) {
+                        receiver.accept(changes, change, false);
                     }
                 }
             }
@@ -120,18 +145,6 @@ final class ChangeReplay {
             }
             if (elementsLeft != 0) {
                 throw events.corrupt("ends a backup that has rows of a collection without its key");
-            }
-        }
-    }
-
-    private void applyChanges() throws IOException, RocksDBException {
-        for (Link link : links) {
-            try (var changes = new SegmentEvents(storage, link, true, progress)) {
-                for (Event change = changes.next(); change != null; change = changes.next()) {
-                    if (isWanted(link, change)) {
-                        apply(link, changes, change);
-                    }
-                }
             }
         }
     }
@@ -164,13 +177,17 @@ final class ChangeReplay {
         return database;
     }
 
-    private void apply(Link link, SegmentEvents source, Event event) throws IOException, RocksDBException {
+    private void apply(Link link, EventReader source, Event event) throws IOException, RocksDBException {
+        apply(source, event, hasSeveralSnapshots(link));
+    }
+
+    private void apply(EventReader source, Event event, boolean mayLackKey) throws IOException, RocksDBException {
         var rows = database();
         switch (event.getKind()) {
             case KIND_SET -> rows.set(event);
             case KIND_DELETE, KIND_EXPIRED -> rows.remove(event.getKey());
             case KIND_EXPIRY_CHANGED -> {
-                if (!rows.expire(event) && !hasSeveralSnapshots(link)) {
+                if (!rows.expire(event) && !mayLackKey) {
                     throw source.corrupt("changes the time to live of a key that does not exist");
                 }
             }

@@ -100,6 +100,15 @@ final class ChecksummedJson {
         }
     }
 
+    /** Encodes content for a file that has a checksum of its own. */
+    static byte[] encode(Object content) throws IOException {
+        return MAPPER.writeValueAsBytes(content);
+    }
+
+    static <T> T decode(byte[] json, Class<T> type) throws IOException {
+        return MAPPER.readValue(json, type);
+    }
+
     private static String checksum(JsonNode content) throws JsonProcessingException {
         var crc = new CRC32C();
         crc.update(MAPPER.writeValueAsBytes(content));

@@ -19,7 +19,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Backups in a directory. Files are created only under the lock, so that no name is taken twice. */
+/** Backups in a directory. Files are created only under a lock, so that no name is taken twice. */
 record DirectoryStorage(Path root) implements BackupStorage {
     DirectoryStorage {
         root = root.toAbsolutePath().normalize();
@@ -31,11 +31,11 @@ record DirectoryStorage(Path root) implements BackupStorage {
     }
 
     @Override
-    public List<String> list() throws IOException {
-        if (!Files.isDirectory(root)) {
+    public List<String> list(String directory) throws IOException {
+        if (!Files.isDirectory(root.resolve(directory))) {
             return List.of();
         }
-        try (var children = Files.list(root)) {
+        try (var children = Files.list(root.resolve(directory))) {
             return children.map(child -> child.getFileName().toString()).toList();
         }
     }
@@ -103,12 +103,16 @@ record DirectoryStorage(Path root) implements BackupStorage {
         }
     }
 
+    /** Does nothing: the next attempt to create a file replaces what was left of it. */
+    @Override
+    public void abortUploads(String directory) {}
+
     /** Creates the directory if it does not exist. */
     @Override
-    public Optional<Closeable> lock() throws IOException {
+    public Optional<Closeable> lock(String name) throws IOException {
         Files.createDirectories(root, DataDirectory.OF_OWNER);
         return Optional.of(FileLocks.lock(
-                root.resolve("lock"),
+                root.resolve(name),
                 byThisProcess ->
                         new BackupException("another backup is being made in '" + root + "'; wait for its end")));
     }

@@ -78,6 +78,14 @@ public record Manifest(
         return tables.stream().flatMap(table -> table.files().stream()).allMatch(PartitionFile::holdsAllData);
     }
 
+    /** The earliest time that can be restored from this backup, which has no later write. In Unix milliseconds. */
+    long restorableFromMillis() {
+        return tables.stream()
+                .flatMap(table -> table.files().stream())
+                .mapToLong(PartitionFile::timestampMillis)
+                .reduce(completedMillis, Math::max);
+    }
+
     /** The numbers of the earlier backups on which its files are based. */
     Set<Integer> bases() {
         return tables.stream()

@@ -1,6 +1,7 @@
 package io.aitta.cli.tools.backup;
 
 import io.aitta.cli.tools.backup.BackupChain.Link;
+import io.aitta.cli.tools.backup.BackupLog.Head;
 import io.aitta.cli.tools.backup.BackupRepository.Catalog;
 import io.aitta.cli.tools.backup.Manifest.Scope;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
@@ -19,7 +20,6 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -29,9 +29,9 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Restores tables to their state in a backup, or at a time between two backups, and then scripts and users. It first verifies all files that it
- * needs and checks the target tables, and writes only if nothing is wrong. If it is to delete data, it also makes a
- * dry run. Only {@link #stop} may be called from other
+ * Restores tables to their state in a backup, at a time between two backups, or at a time in the log of a continuous
+ * backup, and then scripts and users. It first verifies all files that it needs and checks the target tables, and writes
+ * only if nothing is wrong. If it is to delete data, it also makes a dry run. Only {@link #stop} may be called from other
  * threads.
  */
 public final class Restore {
@@ -41,7 +41,8 @@ public final class Restore {
      * The options of a restore.
      *
      * @param as the new name of the table; only for a single table; empty to keep the name
-     * @param number the backup; empty for the newest, or the one that {@code untilMillis} needs
+     * @param number the backup; empty for the newest, or the one that {@code untilMillis} needs. If it is empty, the
+     *     log of a continuous backup is applied too
      * @param untilMillis leaves out later changes; in Unix milliseconds, by the clocks of the cluster that was backed
      *     up; empty if none
      * @param partitions the number of partitions of new sharded tables; empty to use the count from the backup
@@ -70,11 +71,13 @@ public final class Restore {
      * The result of a restore.
      *
      * @param number the backup that was restored
+     * @param logUntilMillis the time before which the log has added all writes, in Unix milliseconds; 0 if no log was used
      * @param expired the number of keys that were left out because they had expired
      * @param warnings a sentence for each thing that is not as it was
      */
     public record Result(
             int number,
+            long logUntilMillis,
             List<Restored> tables,
             long rows,
             long bytes,
@@ -88,6 +91,7 @@ public final class Restore {
 
     /** The passes over the files of the backup, in their order. */
     public enum Phase {
+        READ_LOG,
         VERIFY,
         DRY_RUN,
         WRITE
@@ -98,16 +102,31 @@ public final class Restore {
      *
      * @param rows the keys that were written
      * @param bytes their size
-     * @param done the bytes of the files that this phase has read
+     * @param done the bytes of the files that this phase has read; in READ_LOG, the batches
      * @param total the bytes that this phase reads
      */
     public record State(Phase phase, long rows, long bytes, long done, long total) {}
 
-    /** @param exists whether the target table existed before the restore */
-    private record Plan(TableBackup table, String as, boolean exists, Map<SlotRange, List<Link>> partitions) {
+    /** The files of the backups for some slots, and the changes from the log that follow them. */
+    private record Part(SlotRange slots, List<Link> links, Optional<ChangeSpool> logged) {}
+
+    /**
+     * @param partitions the number that the table had
+     * @param exists whether the target table existed before the restore
+     */
+    private record Plan(TableBackup table, int partitions, String as, boolean exists, List<Part> parts) {
         /** A file from before a split occurs once for each partition that needs it. */
         Stream<Link> files() {
-            return partitions.values().stream().flatMap(List::stream);
+            return parts.stream().flatMap(part -> part.links().stream());
+        }
+
+        /** The bytes that one pass reads. */
+        long bytes() {
+            long logged = parts.stream()
+                    .flatMap(part -> part.logged().stream())
+                    .mapToLong(ChangeSpool::bytes)
+                    .sum();
+            return logged + files().mapToLong(link -> link.file().bytes()).sum();
         }
     }
 
@@ -120,7 +139,7 @@ public final class Restore {
 
     private final List<String> warnings = new ArrayList<>();
 
-    private Phase phase = Phase.VERIFY;
+    private Phase phase = Phase.READ_LOG;
 
     /** Of the tables that are complete. */
     private Totals totals = Totals.NONE;
@@ -156,12 +175,95 @@ public final class Restore {
      */
     public Result run() throws IOException {
         var catalog = repository.catalog();
+        var log = repository.log();
+        var head = options.number().isPresent() ? Optional.<Head>empty() : log.head(log.list());
+        var base = head.flatMap(end -> baseForLog(end, catalog));
+        return base.isPresent() ? restoreWithLog(catalog, base.get(), head.get()) : restoreBackups(catalog, head);
+    }
+
+    /** Returns the backup from which the log leads to the wanted state; empty if the log does not have that state. */
+    private Optional<Manifest> baseForLog(Head head, Catalog catalog) {
+        boolean isInLog = options.untilMillis().isPresent()
+                ? RestorableRanges.of(head, catalog, options.scope()).contains(untilMillis)
+                : catalog.manifests().stream()
+                        .filter(backup -> backup.scope().covers(options.scope())
+                                || backup.scope().equals(head.checkpoint().scope()))
+                        .allMatch(
+                                backup -> backup.startedMillis() < head.newest().readMillis());
+        return RestorableRanges.basesOf(head, catalog).stream()
+                .filter(backup -> isInLog && backup.restorableFromMillis() <= untilMillis)
+                .reduce((older, newer) -> newer);
+    }
+
+    private Result restoreWithLog(Catalog catalog, Manifest base, Head head) throws IOException {
+        rejectIfPartial(base, catalog);
+        var inBase = base.tables().stream()
+                .filter(table -> options.scope().includes(table.name()))
+                .toList();
+        inBase.forEach(Restore::checkHasAllSlots);
+        // Reading the log may take long, so the tables that are certain to be restored are checked first.
+        for (var logged : head.ofGroup().tables().orElseThrow()) {
+            base.table(logged.name(), logged.definition().epoch())
+                    .filter(inBase::contains)
+                    .ifPresent(table -> checkTarget(plan(table, 1, List.of())));
+        }
+        try (var staged = new StagedLog(base, options.scope(), untilMillis, options.temporary())) {
+            staged.read(repository.log(), head, this::showBatches, warnings::add);
+            var chain = new BackupChain(catalog.manifests());
+            var plans = staged.tables().stream()
+                    .map(table -> plan(chain, base, table))
+                    .toList();
+            if (plans.isEmpty()) {
+                throw new BackupException("the continuous backup has " + noTable() + " at "
+                        + (options.untilMillis().isPresent() ? Instant.ofEpochMilli(untilMillis) : "its end")
+                        + "; 'aitta backup search' finds when a table was dropped");
+            }
+            var clusterData = clusterData(base, staged.clusterData());
+            return restore(base, staged.completeUntil(), plans, clusterData);
+        }
+    }
+
+    private void showBatches(long read, long all) {
+        done = read;
+        total = all;
+        advance(0);
+    }
+
+    /** @param head the log, which does not have the wanted state, or empty */
+    private Result restoreBackups(Catalog catalog, Optional<Head> head) throws IOException {
         var chain = new BackupChain(catalog.manifests());
-        Manifest manifest = manifest(catalog, chain);
-        rejectIfPartial(manifest, catalog);
-        var clusterData = options.scope().tablesOnly() ? ClusterData.NONE : ClusterData.of(repository, manifest);
-        var plans = plans(chain, manifest);
-        plans.forEach(this::check);
+        Manifest manifest;
+        List<Plan> plans;
+        try {
+            manifest = manifest(catalog, chain);
+            rejectIfPartial(manifest, catalog);
+            plans = plans(chain, manifest);
+        } catch (BackupException e) {
+            if (head.isEmpty() || options.untilMillis().isEmpty() || e instanceof BackupException.Corrupt) {
+                throw e;
+            }
+            var ranges = RestorableRanges.of(head.get(), catalog, options.scope()).ranges().stream()
+                    .map(RestorableRanges.Range::toString)
+                    .toList();
+            throw new BackupException(
+                    Instant.ofEpochMilli(untilMillis) + " cannot be restored. The continuous backup has "
+                            + (ranges.isEmpty() ? "no time yet" : String.join(", and ", ranges))
+                            + ". Of the numbered backups, " + e.getMessage(),
+                    e);
+        }
+        return restore(manifest, 0, plans, clusterData(manifest, Optional.empty()));
+    }
+
+    private ClusterData clusterData(Manifest manifest, Optional<ClusterData> logged) throws IOException {
+        if (options.scope().tablesOnly()) {
+            return ClusterData.NONE;
+        }
+        return logged.isPresent() ? logged.get() : ClusterData.of(repository, manifest);
+    }
+
+    private Result restore(Manifest manifest, long logUntilMillis, List<Plan> plans, ClusterData clusterData)
+            throws IOException {
+        plans.forEach(this::checkTarget);
         verify(plans);
         var clock = clusterClock();
         if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
@@ -169,7 +271,7 @@ public final class Restore {
         }
         // The cluster may reject a table, so all are created or altered before any loses its data.
         var restored = plans.stream().map(this::prepare).toList();
-        begin(Phase.WRITE, plans.stream().flatMap(Plan::files));
+        begin(Phase.WRITE, plans.stream().mapToLong(Plan::bytes).sum());
         for (Plan plan : plans) {
             write(plan, clock);
         }
@@ -181,6 +283,7 @@ public final class Restore {
         int users = restoreUsers(clusterData.users(), manifest.clusterId());
         return new Result(
                 manifest.number(),
+                logUntilMillis,
                 restored,
                 totals.written(),
                 totals.bytes(),
@@ -243,34 +346,54 @@ public final class Restore {
         }
     }
 
-    private List<Plan> plans(BackupChain chain, Manifest manifest) throws IOException {
+    private List<Plan> plans(BackupChain chain, Manifest manifest) {
         var tables = manifest.tables().stream()
                 .filter(table -> options.scope().includes(table.name()))
                 .toList();
         if (tables.isEmpty()) {
-            throw new BackupException("backup " + manifest.number() + " holds "
-                    + options.scope()
-                            .table()
-                            .map(name -> "no table '" + name + "'")
-                            .orElse("no table"));
+            throw new BackupException("backup " + manifest.number() + " holds " + noTable());
         }
         var plans = new ArrayList<Plan>();
         for (TableBackup table : tables) {
-            var partitions = new LinkedHashMap<SlotRange, List<Link>>();
-            table.files()
-                    .forEach(file -> partitions.put(file.slots(), chain.until(manifest, table, file, untilMillis)));
-            String as = options.as().orElse(table.name());
-            plans.add(new Plan(table, as, target.table(as).isPresent(), partitions));
+            checkHasAllSlots(table);
+            var parts = table.files().stream()
+                    .map(file ->
+                            new Part(file.slots(), chain.until(manifest, table, file, untilMillis), Optional.empty()))
+                    .toList();
+            plans.add(plan(table, table.partitions(), parts));
         }
         return plans;
     }
 
-    /** Checks that the backup has the whole table, and that no existing data would be lost. */
-    private void check(Plan plan) {
-        if (!plan.table().hasAllSlots()) {
-            throw new BackupException.Corrupt(
-                    "the backup lacks some partitions of table '" + plan.table().name() + "'");
+    private String noTable() {
+        return options.scope().table().map(name -> "no table '" + name + "'").orElse("no table");
+    }
+
+    private Plan plan(BackupChain chain, Manifest base, StagedLog.StagedTable table) {
+        var parts = new ArrayList<Part>();
+        for (var staged : table.parts()) {
+            List<Link> links = staged.file()
+                    .map(file ->
+                            chain.of(new Link(base.directory(), table.inBackup().orElseThrow(), file)))
+                    .orElse(List.of());
+            staged.changes().parts().forEach(slots -> parts.add(new Part(slots, links, Optional.of(staged.changes()))));
         }
+        return plan(table.definition(), table.partitions(), parts);
+    }
+
+    private Plan plan(TableBackup table, int partitions, List<Part> parts) {
+        String as = options.as().orElse(table.name());
+        return new Plan(table, partitions, as, target.table(as).isPresent(), parts);
+    }
+
+    private static void checkHasAllSlots(TableBackup table) {
+        if (!table.hasAllSlots()) {
+            throw new BackupException.Corrupt("the backup lacks some partitions of table '" + table.name() + "'");
+        }
+    }
+
+    /** Checks that no existing data would be lost. */
+    private void checkTarget(Plan plan) {
         if (!options.overwrite() && hasData(plan)) {
             throw new BackupException("the table '" + plan.as()
                     + "' has data; --overwrite removes it first, --as restores" + " to another table");
@@ -282,7 +405,9 @@ public final class Restore {
         plans.stream()
                 .flatMap(Plan::files)
                 .forEach(link -> files.put(link.name(link.file().segments().get(0)), link));
-        begin(Phase.VERIFY, files.values().stream());
+        begin(
+                Phase.VERIFY,
+                files.values().stream().mapToLong(link -> link.file().bytes()).sum());
         for (Link link : files.values()) {
             ChunkReader.verify(repository.storage(), link, this::advance);
         }
@@ -306,7 +431,7 @@ public final class Restore {
                     return CompletableFuture.completedStage(true);
                 },
                 clock);
-        begin(Phase.DRY_RUN, plans.stream().flatMap(Plan::files));
+        begin(Phase.DRY_RUN, plans.stream().mapToLong(Plan::bytes).sum());
         for (Plan plan : plans) {
             pump(plan, measuring, now -> {});
         }
@@ -327,7 +452,7 @@ public final class Restore {
         int partitions;
         int replicas;
         if (existing.isEmpty()) {
-            partitions = table.sharded() ? options.partitions().orElse(table.partitions()) : 1;
+            partitions = table.sharded() ? options.partitions().orElse(plan.partitions()) : 1;
             replicas = Math.max(1, Math.min(table.replicas(), target.nodes()));
             target.create(plan.as(), table, partitions, replicas);
         } else {
@@ -388,12 +513,13 @@ public final class Restore {
                 },
                 afterRow.andThen(now -> checkStopped()));
         pump.run(new BackupRows(events -> {
-            for (var partition : plan.partitions().entrySet()) {
+            for (Part part : plan.parts()) {
                 var replay = new ChangeReplay(
                         repository.storage(),
                         options.temporary(),
-                        partition.getKey(),
-                        partition.getValue(),
+                        part.slots(),
+                        part.links(),
+                        part.logged(),
                         untilMillis,
                         this::advance);
                 replay.run(events);
@@ -411,10 +537,10 @@ public final class Restore {
         }
     }
 
-    private void begin(Phase next, Stream<Link> files) {
+    private void begin(Phase next, long bytes) {
         phase = next;
         done = 0;
-        total = files.mapToLong(link -> link.file().bytes()).sum();
+        total = bytes;
     }
 
     private void advance(long fileBytes) {

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.util.Collection;
 import java.util.List;
 import java.util.NavigableSet;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeSet;
 
@@ -21,7 +22,28 @@ public final class Retention {
      * @return the numbers of the backups that were deleted, in ascending order
      */
     public static List<Integer> apply(BackupRepository repository, Manifest made, OptionalInt keep) throws IOException {
-        var catalog = repository.catalog();
+        return apply(repository, repository.catalog(), made, keep);
+    }
+
+    /**
+     * As {@link #apply}, but keeps the backups from a given one on.
+     *
+     * @param newest the newest backup with its scope in the catalog
+     * @param oldestKept the number of a backup with the same scope; empty to keep all
+     */
+    static void deleteBefore(
+            BackupRepository repository, Catalog catalog, Manifest newest, Optional<Integer> oldestKept)
+            throws IOException {
+        var keep = oldestKept.stream()
+                .mapToInt(oldest -> (int) catalog.manifests().stream()
+                        .filter(manifest -> manifest.scope().equals(newest.scope()) && manifest.number() >= oldest)
+                        .count())
+                .findAny();
+        apply(repository, catalog, newest, keep);
+    }
+
+    private static List<Integer> apply(BackupRepository repository, Catalog catalog, Manifest made, OptionalInt keep)
+            throws IOException {
         var expired = keep.isEmpty() ? new TreeSet<Integer>() : expired(catalog, made.scope(), keep.getAsInt());
         // The newest first, so that no manifest outlasts its base.
         for (int number : expired.descendingSet()) {

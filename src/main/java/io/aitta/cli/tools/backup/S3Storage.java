@@ -86,16 +86,17 @@ final class S3Storage implements BackupStorage {
     }
 
     @Override
-    public List<String> list() {
-        return call("list", "", () -> {
+    public List<String> list(String directory) {
+        String below = directory.isEmpty() ? prefix : prefix + directory + "/";
+        return call("list", directory, () -> {
             var keys = new ArrayList<String>();
             for (var page : s3.listObjectsV2Paginator(
-                    list -> list.bucket(bucket).prefix(prefix).delimiter("/"))) {
+                    list -> list.bucket(bucket).prefix(below).delimiter("/"))) {
                 page.contents().forEach(object -> keys.add(object.key()));
-                page.commonPrefixes().forEach(directory -> keys.add(directory.prefix()));
+                page.commonPrefixes().forEach(common -> keys.add(common.prefix()));
             }
             return keys.stream()
-                    .map(key -> key.substring(prefix.length()).replaceFirst("/$", ""))
+                    .map(key -> key.substring(below.length()).replaceFirst("/$", ""))
                     .toList();
         });
     }
@@ -136,17 +137,7 @@ final class S3Storage implements BackupStorage {
     public void deleteDirectory(String name) {
         String below = prefix + name + "/";
         // The uploads go first: once its objects are gone, no listing shows the directory.
-        call(
-                        "list the uploads in",
-                        name,
-                        () ->
-                                s3
-                                        .listMultipartUploadsPaginator(
-                                                list -> list.bucket(bucket).prefix(below))
-                                        .uploads()
-                                        .stream()
-                                        .toList())
-                .forEach(upload -> abort(upload.key().substring(prefix.length()), upload.uploadId()));
+        abortUploads(name);
         call(
                         "list",
                         name,
@@ -159,6 +150,22 @@ final class S3Storage implements BackupStorage {
                 .forEach(object -> delete(object.key().substring(prefix.length())));
     }
 
+    @Override
+    public void abortUploads(String name) {
+        String below = prefix + name + "/";
+        call(
+                        "list the uploads in",
+                        name,
+                        () ->
+                                s3
+                                        .listMultipartUploadsPaginator(
+                                                list -> list.bucket(bucket).prefix(below))
+                                        .uploads()
+                                        .stream()
+                                        .toList())
+                .forEach(upload -> abort(upload.key().substring(prefix.length()), upload.uploadId()));
+    }
+
     private void abort(String name, String uploadId) {
         call(
                 "abort the upload of",
@@ -168,7 +175,7 @@ final class S3Storage implements BackupStorage {
     }
 
     @Override
-    public Optional<Closeable> lock() {
+    public Optional<Closeable> lock(String name) {
         return Optional.empty();
     }
 

@@ -9,7 +9,7 @@ import java.util.Iterator;
 import java.util.function.LongConsumer;
 
 /** Reads either the rows or the changes of a partition's file, across its segments. Not thread-safe. */
-final class SegmentEvents implements AutoCloseable {
+final class SegmentEvents implements EventReader {
     private final BackupStorage storage;
     private final Link link;
     private final Iterator<Segment> segments;
@@ -32,8 +32,8 @@ final class SegmentEvents implements AutoCloseable {
         this.progress = progress;
     }
 
-    /** Returns null after the last event. */
-    Event next() throws IOException {
+    @Override
+    public Event next() throws IOException {
         while (!events.hasNext()) {
             if (reader == null) {
                 if (!segments.hasNext()) {
@@ -55,8 +55,8 @@ final class SegmentEvents implements AutoCloseable {
         return events.next();
     }
 
-    /** Returns an error that names the segment of the last event. */
-    BackupException.Corrupt corrupt(String problem) {
+    @Override
+    public BackupException.Corrupt corrupt(String problem) {
         return new BackupException.Corrupt("'" + storage.locate(link.name(segment)) + "' " + problem);
     }
 

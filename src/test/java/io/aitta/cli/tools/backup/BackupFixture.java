@@ -8,6 +8,7 @@ import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.WriteOutcome;
 import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
@@ -57,8 +58,12 @@ abstract class BackupFixture extends SingleNodeFixture {
         volatile int clusterVersion;
         /** Whether all data is sent instead of changes, as by a node that no longer keeps these. */
         volatile boolean hasTrimmedChanges;
+        /** The same for one table; empty for none. */
+        volatile String trimmedTable = "";
         /** The replicas that tables seem to have, as in a larger cluster. */
         volatile int replicas = 1;
+        /** Whether the sizes and the live state of the partitions are known. */
+        volatile boolean listsPartitions;
         /** How far the cluster's clock seems to be ahead of this machine's. */
         volatile Duration clockAhead = Duration.ZERO;
 
@@ -71,6 +76,11 @@ abstract class BackupFixture extends SingleNodeFixture {
         @Override
         public ClusterData clusterData() {
             return ClusterData.NONE;
+        }
+
+        @Override
+        public List<Partition> partitionsWithLoad(Optional<String> table) {
+            return listsPartitions ? node.partitionsWithLoad(table) : List.of();
         }
 
         @Override
@@ -92,8 +102,8 @@ abstract class BackupFixture extends SingleNodeFixture {
             int partition = request.getPartition();
             readings.add(table.getName() + "/" + partition);
             beforeRead.accept(request);
-            var reading = node.read(
-                    table, hasTrimmedChanges ? request.toBuilder().clearAfter().build() : request);
+            boolean isTrimmed = hasTrimmedChanges || table.getName().equals(trimmedTable);
+            var reading = node.read(table, isTrimmed ? request.toBuilder().clearAfter().build() : request);
             return new Reading() {
                 private int number;
 

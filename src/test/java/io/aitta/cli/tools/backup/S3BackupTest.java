@@ -13,6 +13,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
@@ -113,6 +114,29 @@ class S3BackupTest extends BackupFixture {
         assertThat(target.table("copy")).isEmpty();
 
         assertThat(shell().runLine("backup create " + url + " -t t").err()).contains(key, "is backed up in full");
+        restoresAsItIs();
+    }
+
+    @Test
+    void aContinuousBackupIsMergedAndResumed() throws IOException {
+        createFilled("t", 2, 100);
+        var options = new ContinuousBackup.Options(Manifest.Scope.of("t"), Duration.ofSeconds(1), Optional.empty());
+        // Each batch is a group.
+        var tuning = new ContinuousBackup.Tuning(1 << 20, Duration.ZERO, 1 << 20, Duration.ZERO, 64);
+        var events = new ContinuousBackupTest.Events();
+        for (int run = 1; run <= 3; run++) {
+            put("t", "key-" + run, "before run " + run);
+            try (var backups = BackupRepository.open(url, s3.environment());
+                    var backup = new ContinuousBackup(backups, source, options, events, tuning)) {
+                backup.ship();
+                backup.merge();
+                backup.backUpIfDue();
+            }
+        }
+        assertThat(events.backups).hasSize(1);
+        assertThat(s3.keys(prefix + "log/merged/")).hasSize(2);
+        assertThat(s3.keys(prefix + "log/tail/")).hasSize(1);
+        assertThat(succeeds("backup verify " + url)).contains("no corruption found");
         restoresAsItIs();
     }
 

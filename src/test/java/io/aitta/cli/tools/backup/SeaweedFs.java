@@ -23,8 +23,8 @@ import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
 /** A real S3 server on loopback, with authentication, one bucket, and a second port with TLS from a private CA. */
-final class SeaweedFs implements AutoCloseable {
-    static final String BUCKET = "backups";
+public final class SeaweedFs implements AutoCloseable {
+    public static final String BUCKET = "backups";
 
     private static final String IDENTITIES =
             """
@@ -43,11 +43,12 @@ final class SeaweedFs implements AutoCloseable {
             "s3.port.grpc",
             "s3.port.https");
     private final Path log;
-    private final Process process;
+    private final ProcessBuilder server;
     private final TestCa ca;
     private final S3Client client;
+    private Process process;
 
-    SeaweedFs(Path dir) throws IOException {
+    public SeaweedFs(Path dir) throws IOException {
         var weed = Optional.ofNullable(System.getenv("AITTA_TEST_WEED"))
                 .map(Path::of)
                 .filter(Files::isExecutable)
@@ -74,11 +75,22 @@ final class SeaweedFs implements AutoCloseable {
                 "-s3.key.file=" + ca.key("s3")));
         ports.forEach((option, port) -> command.add("-" + option + "=" + port));
         client = new S3Clients(environment()).create();
-        process = new ProcessBuilder(command)
+        server = new ProcessBuilder(command)
                 .directory(dir.toFile())
                 .redirectErrorStream(true)
-                .redirectOutput(log.toFile())
-                .start();
+                .redirectOutput(log.toFile());
+        start();
+    }
+
+    /** Starts the server again after {@link #stop}, with its data and its ports. */
+    public void start() throws IOException {
+        process = server.start();
+    }
+
+    /** Shuts the server down in order, and waits for its exit. */
+    public void stop() {
+        process.destroy();
+        process.onExit().join();
     }
 
     /** Below the ports of test nodes and of outgoing connections, which could take one before the server does. */
@@ -99,7 +111,7 @@ final class SeaweedFs implements AutoCloseable {
         }
     }
 
-    void awaitReady() throws IOException {
+    public void awaitReady() throws IOException {
         if (!Await.isSo(Duration.ofMinutes(2), () -> !process.isAlive() || acceptsWrites()) || !process.isAlive()) {
             throw new AssertionError("SeaweedFS did not start:\n" + Files.readString(log));
         }
@@ -117,7 +129,7 @@ final class SeaweedFs implements AutoCloseable {
         }
     }
 
-    Map<String, String> environment() {
+    public Map<String, String> environment() {
         return Map.of(
                 "AWS_ENDPOINT_URL", "http://127.0.0.1:" + ports.get("s3.port"),
                 "AWS_ACCESS_KEY_ID", "test-key",

@@ -1,0 +1,54 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
+import io.aitta.cli.tools.backup.BackupRepository;
+import io.aitta.cli.tools.backup.Manifest;
+import io.aitta.cli.tools.backup.RestorableRanges;
+import java.io.IOException;
+import java.time.Instant;
+import picocli.CommandLine.Command;
+
+/** Prints the times to which a continuous backup can restore. */
+@Command(
+        name = "show",
+        description = {
+            "Shows the times to which a continuous backup can restore.",
+            "'restore --until' accepts any time in these ranges. There are several if changes were lost before they "
+                    + "were shipped. With --table, only that table counts. The exit code is 1 if no time can be "
+                    + "restored. This needs no cluster, and does not verify the files.",
+            BackupCommand.S3_HELP
+        },
+        footerHeading =
+                """
+        JSON: {"ranges":[{"from_millis","to_millis"}],"last_batch_millis","behind":{TABLE:MILLIS},"awaits_full_backup"}
+        """,
+        footer = {"  aitta backup show s3://backups/shop", "  aitta backup show /backups/shop --table users"})
+final class BackupShowCommand extends BackupCommand.BackupFilesCommand {
+    @Override
+    int run(BackupRepository backups) throws IOException {
+        var catalog = backups.catalog();
+        catalog.unreadable().values().forEach(corrupt -> warn(corrupt.getMessage()));
+        var restorable = RestorableRanges.of(backups, catalog, new Manifest.Scope(tableOption(), false))
+                .orElseThrow(() -> BackupCommand.noContinuousBackup(backups, tableOption()));
+        print(() -> text(restorable), () -> Json.of(restorable));
+        return restorable.ranges().isEmpty() ? ExitStatus.NOT_FOUND : ExitStatus.DONE;
+    }
+
+    private static String text(RestorableRanges restorable) {
+        var text = new StringBuilder();
+        restorable.ranges().forEach(range -> text.append("restorable from " + range + "\n"));
+        text.append("changes were last shipped at " + Instant.ofEpochMilli(restorable.lastBatchMillis()) + "\n");
+        restorable
+                .behind()
+                .forEach((table, millis) -> text.append("table " + Text.quote(table)
+                        + (millis == 0
+                                ? " could not be read yet\n"
+                                : " is behind, at " + Instant.ofEpochMilli(millis) + "\n")));
+        if (restorable.awaitsFullBackup()) {
+            text.append("the newest changes can be restored when the next full backup is complete\n");
+        }
+        return text.toString();
+    }
+}

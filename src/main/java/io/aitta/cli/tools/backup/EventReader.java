@@ -1,0 +1,14 @@
+package io.aitta.cli.tools.backup;
+
+import io.aitta.proto.v1.Event;
+import java.io.Closeable;
+import java.io.IOException;
+
+/** Reads stored rows or changes in their order. Not thread-safe. */
+interface EventReader extends Closeable {
+    /** Returns null after the last event. */
+    Event next() throws IOException;
+
+    /** Returns an error that names the origin of the last event. */
+    BackupException.Corrupt corrupt(String problem);
+}

@@ -19,11 +19,28 @@ tests:
               description: "Look at the output of the CronJob or of aitta-backup.service. docs/BACKUP.md explains its errors."
       - {eval_time: 31h, alertname: AittaBackupTooOld, exp_alerts: []}
 
+  - name: a continuous backup that reports to one node, and stops after 10 minutes
+    interval: 5m
+    input_series:
+      - {series: 'aitta_backup_continuous_timestamp_seconds{instance="n1"}', values: 0 290 590x3}
+      - {series: 'aitta_backup_continuous_timestamp_seconds{instance="n2"}', values: 0 10x4}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: AittaContinuousBackupLags, exp_alerts: []}
+      - eval_time: 20m
+        alertname: AittaContinuousBackupLags
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: The continuous backup lacks the writes of the last 10m 10s
+              description: "Look at the output of the Deployment or of aitta-backup-follow.service. See 'Continuous backup' in docs/BACKUP.md."
+
   - name: a cluster that is never backed up
     interval: 5m
     input_series:
       - {series: 'aitta_backup_last_success_timestamp_seconds{instance="n1"}', values: 0x384}
+      - {series: 'aitta_backup_continuous_timestamp_seconds{instance="n1"}', values: 0x384}
     alert_rule_test:
+      - {eval_time: 25h, alertname: AittaContinuousBackupLags, exp_alerts: []}
       - {eval_time: 25h, alertname: AittaNoBackup, exp_alerts: []}
       - {eval_time: 28h, alertname: AittaBackupTooOld, exp_alerts: []}
       - eval_time: 28h

@@ -156,6 +156,15 @@ groups:
           summary: "The last successful backup is {{ $value | humanizeDuration }} old"
           description: "Look at the output of the CronJob or of aitta-backup.service. docs/BACKUP.md explains its errors."
 
+      # The backup reports every 30 s to any one node. The metric is 0 if the backups are not continuous.
+      - alert: AittaContinuousBackupLags
+        expr: time() - (max(aitta_backup_continuous_timestamp_seconds) > 0) > 120
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The continuous backup lacks the writes of the last {{ $value | humanizeDuration }}"
+          description: "Look at the output of the Deployment or of aitta-backup-follow.service. See 'Continuous backup' in docs/BACKUP.md."
+
       - alert: AittaNoBackup
         expr: max(aitta_backup_last_success_timestamp_seconds) == 0
         for: 26h

@@ -84,6 +84,11 @@ serviceMonitor:
 backup:
   # s3://BUCKET/PREFIX, which no other installation writes to. Empty: no backups.
   location: ""
+  # true: a Deployment ships all changes every 2 s, and any time within `retention` can be restored. It needs cluster
+  # version 2. false: a CronJob makes backups by `schedule` and `keep`.
+  follow: false
+  # The value of `aitta backup create --follow --retention`.
+  retention: 7d
   schedule: "17 * * * *"
   # The value of `aitta backup create --keep`.
   keep: 48

@@ -15,6 +15,12 @@ app.kubernetes.io/component: node
 app.kubernetes.io/component: job
 {{- end }}
 
+{{/* The pod of a continuous backup has the network access of a Job, but its Deployment must not select those of Jobs. */}}
+{{- define "aitta.followLabels" -}}
+{{ include "aitta.jobLabels" . }}
+aitta-backup: continuous
+{{- end }}
+
 {{/* The domain of the nodes' names. */}}
 {{- define "aitta.nodesDomain" -}}
 {{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
@@ -93,16 +99,19 @@ securityContext:
 {{- end }}
 {{- end }}
 
-{{/* The pod template of a Job. Takes a dict: root, command (a list), and s3 (whether it needs those credentials). */}}
+{{/*
+The pod template of a Job. Takes a dict: root, command (a list), s3 (whether it needs those credentials), and follows
+(whether it is for the Deployment of a continuous backup instead).
+*/}}
 {{- define "aitta.jobPod" -}}
 {{- $values := .root.Values -}}
 metadata:
-  labels: {{- include "aitta.jobLabels" .root | nindent 4 }}
+  labels: {{- include (ternary "aitta.jobLabels" "aitta.followLabels" (not .follows)) .root | nindent 4 }}
   {{- with $values.jobs.podAnnotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  restartPolicy: Never
+  restartPolicy: {{ ternary "Never" "Always" (not .follows) }}
   {{- include "aitta.pod" .root | nindent 2 }}
   {{- with $values.jobs.serviceAccountName }}
   serviceAccountName: {{ . | quote }}

@@ -1,4 +1,21 @@
-{{- if .Values.backup.location }}
+{{- if and .Values.backup.location .Values.backup.follow }}
+{{- /* With --reuse-values, an installation of 0.1.0 has no backup.retention. */}}
+{{- $command := list "aitta" "backup" "create" .Values.backup.location "--follow" (printf "--retention=%s" (.Values.backup.retention | default "7d")) -}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ .Release.Name }}-backup
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "aitta.labels" . | nindent 4 }}
+spec:
+  # A second pod would do no harm, but it would compete for each batch.
+  replicas: 1
+  strategy: {type: Recreate}
+  selector:
+    matchLabels: {{- include "aitta.followLabels" . | nindent 6 }}
+  template:
+    {{- include "aitta.jobPod" (dict "root" . "s3" true "follows" true "command" (concat $command .Values.backup.extraArgs)) | nindent 4 }}
+{{- else if .Values.backup.location }}
 {{- $command := list "aitta" "backup" "create" .Values.backup.location (printf "--keep=%d" (int .Values.backup.keep)) -}}
 apiVersion: batch/v1
 kind: CronJob

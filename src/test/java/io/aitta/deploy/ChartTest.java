@@ -80,7 +80,7 @@ class ChartTest {
             security: {enabled: false}
             networkPolicy: {enabled: false}
             topologySpreadConstraints: []
-            backup: {location: "s3://backups"}
+            backup: {location: "s3://backups", follow: true}
             s3: {secret: ""}
             """;
 
@@ -258,6 +258,21 @@ class ChartTest {
                 List.of(restore.get(2).replaceAll("^aitta | &&.*", "").split(" ")));
         assertThat(helm(EVERYTHING, "template", "shop", "--is-upgrade").succeeded())
                 .doesNotContain("shop-restore");
+    }
+
+    @Test
+    void aContinuousBackupReplacesTheCronJobAndNeverRunsTwice() throws Exception {
+        var objects = render("backup: {location: 's3://backups/shop', follow: true, retention: 30d}");
+        assertThat(objects).doesNotContainKey("CronJob shop-backup");
+        JsonNode spec = objects.get("Deployment shop-backup").get("spec");
+        assertThat(spec.get("replicas").asInt()).isOne();
+        assertThat(spec.at("/strategy/type").asText()).isEqualTo("Recreate");
+        assertThat(spec.at("/template/metadata/labels"))
+                .isEqualTo(spec.at("/selector/matchLabels"))
+                .containsAll(objects.get("NetworkPolicy shop-jobs").at("/spec/podSelector/matchLabels"));
+        var command = texts(spec.findValue("command"));
+        assertThat(command).endsWith("s3://backups/shop", "--follow", "--retention=30d");
+        StartCommands.check(command.subList(1, command.size()));
     }
 
     @Test

@@ -80,6 +80,20 @@ class ScriptsTest {
     }
 
     @Test
+    void theUnitOfTheContinuousBackupRunsAValidCommandAndRestartsIt() throws Exception {
+        var unit = Files.readAllLines(DeployFiles.DEPLOY.resolve("systemd/aitta-backup-follow.service"));
+        var words = unit.stream()
+                .filter(line -> line.startsWith("ExecStart="))
+                .flatMap(line -> Stream.of(
+                        line.replace("${AITTA_BACKUP_RETENTION}", "7d").split(" ")))
+                .skip(1)
+                .toList();
+        assertThat(words).contains("--follow");
+        StartCommands.check(words);
+        assertThat(unit).contains("Restart=always", "StartLimitIntervalSec=0");
+    }
+
+    @Test
     void withoutNamesARollingRestartTakesEveryNodeButThoseThatWereRemoved() throws Exception {
         var restarted = dir.resolve("restarted");
         assertThat(rollingRestart(

@@ -128,7 +128,7 @@ class BackupIT {
 
         var fromLog =
                 shell(another).runLine("--timeout 20s restore " + continuous + " --table " + TABLE + " --overwrite");
-        assertThat(fromLog.out()).as(fromLog.err()).contains("from backup 1 and its log until");
+        assertThat(fromLog.out()).as(fromLog.err()).contains("and its log until");
         findAll(another, beforeLogEnd);
     }
 

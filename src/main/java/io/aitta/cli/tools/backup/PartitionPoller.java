@@ -1,6 +1,7 @@
 package io.aitta.cli.tools.backup;
 
 import com.google.common.base.Throwables;
+import com.google.common.collect.Comparators;
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import io.aitta.cli.tools.backup.LogBatch.Position;
 import io.aitta.cli.tools.backup.LogBatch.Stream;
@@ -11,6 +12,7 @@ import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Role;
@@ -25,6 +27,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
@@ -47,6 +50,9 @@ final class PartitionPoller implements AutoCloseable {
 
     /** How long a read waits for a silent node, and for how long a poll starts further reads. */
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
+
+    /** A large log entry may need longer on a slow link. So a partition's timeout doubles when it expires, up to this. */
+    private static final Duration MAX_TIMEOUT = Duration.ofSeconds(40);
 
     /** The cluster lists the live state of at most this many partitions in one response. */
     private static final int MAX_LISTED = 4_096;
@@ -92,6 +98,9 @@ final class PartitionPoller implements AutoCloseable {
     /** For each partition, the number of its last read. The partition that has waited longest is read first. */
     private final Map<Id, Long> lastReads = new ConcurrentHashMap<>();
 
+    /** The timeouts of the partitions whose last read has timed out. */
+    private final Map<Id, Duration> longerTimeouts = new ConcurrentHashMap<>();
+
     private final AtomicLong reads = new AtomicLong();
 
     /**
@@ -109,7 +118,9 @@ final class PartitionPoller implements AutoCloseable {
 
     /** Returns the outcome of each request. Those that have none did not fit into this poll. */
     Map<Request, Outcome> poll(List<Request> requests) throws IOException {
-        lastReads.keySet().retainAll(requests.stream().map(Request::id).collect(Collectors.toSet()));
+        var ids = requests.stream().map(Request::id).collect(Collectors.toSet());
+        lastReads.keySet().retainAll(ids);
+        longerTimeouts.keySet().retainAll(ids);
         var outcomes = new ConcurrentHashMap<Request, Outcome>();
         var live = requests.size() > maxAlwaysRead ? liveState(requests) : Map.<Id, Partition>of();
         var due = new ArrayList<Request>();
@@ -198,24 +209,28 @@ final class PartitionPoller implements AutoCloseable {
                         .setTableEpoch(wanted.table().getCreatedEpoch())
                         .setIndex(wanted.after().index())
                         .setTerm(wanted.after().term()));
+        Duration timeout = Objects.requireNonNullElse(longerTimeouts.remove(wanted.id()), TIMEOUT);
         try (var reading = source.read(wanted.table(), request.build())) {
-            BackupBegin begin = reading.next(TIMEOUT).getBegin();
+            BackupBegin begin = reading.next(timeout).getBegin();
             if (begin.getTableEpoch() != wanted.table().getCreatedEpoch()) {
                 // The table was dropped and created again, which the next topology shows.
                 return new Failed();
             }
-            return begin.getWhole() ? new Lost() : changes(wanted, reading);
+            return begin.getWhole() ? new Lost() : changes(wanted, reading, timeout);
         } catch (AittaException e) {
+            if (e.reason() == ErrorReason.DEADLINE_EXCEEDED) {
+                longerTimeouts.put(wanted.id(), Comparators.min(timeout.multipliedBy(2), MAX_TIMEOUT));
+            }
             warn(wanted.table(), e);
             return new Failed();
         }
     }
 
-    private static Changes changes(Request wanted, BackupSource.Reading reading) throws IOException {
+    private static Changes changes(Request wanted, BackupSource.Reading reading, Duration timeout) throws IOException {
         var frames = new ByteArrayOutputStream();
         long lastMillis = 0;
-        BackupRecord record = reading.next(TIMEOUT);
-        for (; !record.hasEnd(); record = reading.next(TIMEOUT)) {
+        BackupRecord record = reading.next(timeout);
+        for (; !record.hasEnd(); record = reading.next(timeout)) {
             var events = record.getEvents();
             if (events.getEventsCount() > 0) {
                 frames.write(EventFrames.encode(events));

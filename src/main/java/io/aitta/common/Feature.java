@@ -31,6 +31,8 @@ public enum Feature {
     /** A small hash, set, sorted set or list is stored as one row. */
     PACKED_COLLECTIONS(2),
 
+    /** The reads that an export to Redis needs: all rows of one key, and changes with the names of their commands. */
+    EXPORT_TO_REDIS(2),
     /** A table that follows a Redis server has its position in the apply state, and no longer in a key. */
     FOLLOWING_STATE(2),
     /** Backup format 5: a partition is read and stored in segments, which are compressed with LZ4. */

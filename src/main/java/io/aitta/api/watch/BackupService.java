@@ -47,6 +47,7 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
         }
         var id = table.id(request.getPartition());
         checkSegmentFields(request, table.clusterVersion());
+        checkExportFields(request, table.clusterVersion());
         return Source.unfoldResourceAsync(
                 () -> CompletableFuture.completedFuture(
                         new PartitionReader(partitions, id, request, call.remainingNanos())),
@@ -68,6 +69,18 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
         if (!cursor.isEmpty() && (request.hasAfter() || !isRowOfBackup(cursor.toByteArray()))) {
             throw ApiException.inField(
                     ErrorReason.BAD_CURSOR, "cursor", "give the cursor of an earlier stream's end, and no `after`");
+        }
+    }
+
+    private static void checkExportFields(ReadPartitionRequest request, int clusterVersion) {
+        boolean hasKey = !request.getKey().isEmpty();
+        if ((hasKey || request.getWithCommands()) && !Feature.EXPORT_TO_REDIS.isEnabledAt(clusterVersion)) {
+            throw ApiException.of(
+                    ErrorReason.UPGRADE_NOT_FINALIZED,
+                    Feature.EXPORT_TO_REDIS.notEnabled("reading a partition with `key` or `with_commands`"));
+        }
+        if (hasKey && request.hasAfter()) {
+            throw ApiException.inField(ErrorReason.MALFORMED_REQUEST, "key", "give either `key` or `after`");
         }
     }
 

@@ -46,6 +46,8 @@ final class PartitionReader {
     private final PartitionAccess partitions;
     private final PartitionId partition;
     private final Optional<BackupPosition> earlier;
+    private final Selection selection;
+    private final WatchEvents.Form form;
     private final long recordNanos;
     /** The size of the events after which the stream ends early. */
     private final long maxBytes;
@@ -77,6 +79,11 @@ final class PartitionReader {
         this.partitions = partitions;
         this.partition = partition;
         this.earlier = request.hasAfter() ? Optional.of(request.getAfter()) : Optional.empty();
+        var key = request.getKey();
+        this.selection = key.isEmpty()
+                ? Selection.of(KeySpan.ALL)
+                : new Selection(KeySpan.ofKey(key), SlotRange.ofKey(key.toByteArray()), false);
+        this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
         this.maxBytes = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
         this.next = request.getCursor().isEmpty() ? null : request.getCursor();
@@ -165,7 +172,7 @@ final class PartitionReader {
                 .filter(entry -> entry.changes().hasSplit())
                 .forEach(entry -> end.putSplits(entry.changes().getSplit().getChild(), entry.index()));
         if (!entries.isEmpty()) {
-            for (var response : WatchEvents.responses(partition.partition(), entries, true)) {
+            for (var response : WatchEvents.responses(partition.partition(), entries, form)) {
                 add(response.getEventsList());
             }
         }
@@ -203,8 +210,7 @@ final class PartitionReader {
     }
 
     private CompletionStage<Void> scan() {
-        var query = new ScanQuery(
-                Selection.of(KeySpan.ALL), null, next, RECORD_ROWS, recordBytes(), false, snapshot, false, true);
+        var query = new ScanQuery(selection, null, next, RECORD_ROWS, recordBytes(), false, snapshot, false, true);
         return partitions
                 .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)
                 .thenAccept(reply -> {

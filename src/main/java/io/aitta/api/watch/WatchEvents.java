@@ -17,15 +17,24 @@ final class WatchEvents {
     /** The approximate maximum size of the events in a response. A single event may be larger and is sent alone. */
     static final int RESPONSE_BYTES = 256 << 10;
 
+    /** How the change of a collection or of a large string appears. */
+    enum Form {
+        /** As elements or patches, for a watch. */
+        ELEMENTS,
+        /** As stored rows, for a backup. */
+        STORED_ROWS,
+        /** As the command and the stored rows that it has written, for an export. */
+        WRITTEN_ROWS
+    }
+
     private WatchEvents() {}
 
     /** Responses with all of these changes and without tokens; at least one. */
     static List<WatchResponse> responses(int partition, List<Changed> entries) {
-        return responses(partition, entries, false);
+        return responses(partition, entries, Form.ELEMENTS);
     }
 
-    /** @param asStored whether changes of rows appear as they are stored, for a backup, instead of as elements or patches */
-    static List<WatchResponse> responses(int partition, List<Changed> entries, boolean asStored) {
+    static List<WatchResponse> responses(int partition, List<Changed> entries, Form form) {
         var responses = new ArrayList<WatchResponse>();
         var response = WatchResponse.newBuilder();
         long bytes = 0;
@@ -37,7 +46,7 @@ final class WatchEvents {
                     response.clear();
                     bytes = 0;
                 }
-                response.addEvents(event(partition, entry.index(), entry.changes(), change, asStored));
+                response.addEvents(event(partition, entry.index(), entry.changes(), change, form));
                 bytes += size;
             }
         }
@@ -45,7 +54,7 @@ final class WatchEvents {
         return responses;
     }
 
-    private static Event event(int partition, long index, StoredChanges entry, Change change, boolean asStored) {
+    private static Event event(int partition, long index, StoredChanges entry, Change change, Form form) {
         var event = Event.newBuilder()
                 .setKind(kind(change.getKind()))
                 .setKey(change.getKey())
@@ -64,7 +73,7 @@ final class WatchEvents {
             return event.build();
         }
         event.setType(change.getType());
-        if (asStored) {
+        if (form == Form.STORED_ROWS) {
             // A backup in segments misses the rows of a collection that is unpacked between its reads of rows and of
             // keys.
             return event.addAllDeletedRanges(change.getDeletedRangesList())
@@ -72,7 +81,13 @@ final class WatchEvents {
                     .addAllFields(change.getFieldsList())
                     .build();
         }
-        event.clearValue().setCommand(change.getEvent().equals(KeySpace.SILENT) ? "" : change.getEvent());
+        event.setCommand(change.getEvent().equals(KeySpace.SILENT) ? "" : change.getEvent());
+        if (form == Form.WRITTEN_ROWS) {
+            return event.addAllDeletedRanges(change.getDeletedRangesList())
+                    .addAllFields(change.getFieldsList())
+                    .build();
+        }
+        event.clearValue();
         if (change.getType() != ValueType.VALUE_TYPE_STRING) {
             return event.addAllFields(ElementCodec.changedElements(change)).build();
         }

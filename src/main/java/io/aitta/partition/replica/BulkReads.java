@@ -189,7 +189,7 @@ public final class BulkReads {
         int maxRows = Math.min(query.maxRows(), MAX_ROWS);
         int maxBytes = Math.min(query.maxBytes(), MAX_BYTES);
         var page = query.everything()
-                ? view.everything(query.after(), maxRows, maxBytes)
+                ? view.everything(query.selection(), query.after(), maxRows, maxBytes)
                 : view.scan(
                         query.selection(),
                         query.after(),

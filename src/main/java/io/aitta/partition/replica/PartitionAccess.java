@@ -328,7 +328,7 @@ public interface PartitionAccess {
      * @param snapshot names the snapshot of the previous page; empty: take a new snapshot
      * @param relaxed continue with a newer snapshot if that of the previous page is closed
      * @param everything return all rows, as {@link ReplicaStore.View#everything} does; {@code after} is then the {@code next}
-     *     of the previous page, and selection, tag and {@code keysOnly} are ignored
+     *     of the previous page, tag and {@code keysOnly} are ignored, and the snapshot may lack slots of the selection
      */
     record ScanQuery(
             Selection selection,

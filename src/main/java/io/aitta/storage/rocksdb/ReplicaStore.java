@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowReader;
 import io.aitta.kv.Selection;
 import io.aitta.kv.Value;
@@ -162,7 +163,12 @@ public interface ReplicaStore {
          * @param maxRows at least 1
          * @param maxBytes approximate maximum size; at least one row is returned, however large
          */
-        Page everything(ByteString after, int maxRows, int maxBytes);
+        default Page everything(ByteString after, int maxRows, int maxBytes) {
+            return everything(Selection.of(KeySpan.ALL), after, maxRows, maxBytes);
+        }
+
+        /** As above, for the keys of a selection that is not ordered. Slots that the replica lacks are left out. */
+        Page everything(Selection selection, ByteString after, int maxRows, int maxBytes);
 
         /**
          * Reads all rows, of every kind, in key order, for a snapshot transfer. Must not be mixed with the other

@@ -104,14 +104,18 @@ final class RocksView implements ReplicaStore.View {
     }
 
     @Override
-    public ReplicaStore.Page everything(ByteString after, int maxRows, int maxBytes) {
+    public ReplicaStore.Page everything(Selection selection, ByteString after, int maxRows, int maxBytes) {
+        var span = selection.span();
+        var ofFields = new Selection(
+                new KeySpan(FieldKey.boundOf(span.from()), FieldKey.boundOf(span.to())), selection.slots(), false);
         return guard.inside("read everything", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
             byte[] last = after == null ? null : after.toByteArray();
             for (byte type = last == null ? RowLayout.FIELD : RowLayout.typeOf(last); type <= RowLayout.VALUE; type++) {
                 boolean resumes = last != null && RowLayout.typeOf(last) == type;
-                var scan = new BucketScan(snapshot, type, Selection.of(KeySpan.ALL), resumes ? last : null);
+                var scan = new BucketScan(
+                        snapshot, type, type == RowLayout.FIELD ? ofFields : selection, resumes ? last : null);
                 while (scan.next()) {
                     if (rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes) {
                         return new ReplicaStore.Page(rows, ByteString.copyFrom(last));

@@ -160,6 +160,19 @@ class BackupServiceTest {
         assertThat(isWhole(records)).isTrue();
     }
 
+    @Test
+    void theChangesOfOneKeyCannotBeRead() {
+        var request = ReadPartitionRequest.newBuilder()
+                .setTable("default")
+                .setKey(ByteString.copyFromUtf8("k"))
+                .setAfter(position(4, 2))
+                .build();
+        assertThatThrownBy(() -> BackupGrpc.newBlockingStub(open.channel)
+                        .readPartition(request)
+                        .next())
+                .hasMessageContaining("give either `key` or `after`");
+    }
+
     private void change(int fromIndex, int toIndex) {
         for (long index = fromIndex; index <= toIndex; index++) {
             scans.changed.put(

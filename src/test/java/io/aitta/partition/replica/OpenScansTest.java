@@ -150,7 +150,7 @@ class OpenScansTest {
         }
 
         @Override
-        public ReplicaStore.Page everything(ByteString after, int maxRows, int maxBytes) {
+        public ReplicaStore.Page everything(Selection selection, ByteString after, int maxRows, int maxBytes) {
             throw new AssertionError("nobody reads everything here");
         }
 

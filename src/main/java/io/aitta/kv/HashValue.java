@@ -189,8 +189,15 @@ public final class HashValue {
 
     // ---- writing ------------------------------------------------------------------------------------------------
 
-    /** Writes a field, which keeps its expiry time, and returns whether it is new. */
+    /**
+     * Writes a field, which keeps its expiry time, and returns whether it is new. The change repeats that time, because
+     * {@link RedisEdits} must set it again after HSET.
+     */
     public boolean put(ByteString name, ByteString value) {
+        long millis = expiresAt(name);
+        if (millis != 0) {
+            rows.update(TIMES.concat(name), bytes(millis));
+        }
         return rows.put(valueRow(name), value);
     }
 
@@ -270,6 +277,16 @@ public final class HashValue {
     /** The row that would hold the expiry time of the value in a stored row; empty for other rows. */
     public static Optional<ByteString> timeRowOf(ByteString row) {
         return fieldOf(row).map(TIMES::concat);
+    }
+
+    /** The name of the field whose expiry time is in a stored row; empty for other rows. */
+    static Optional<ByteString> fieldOfTimeRow(ByteString row) {
+        return row.startsWith(TIMES) ? Optional.of(row.substring(TIMES.size())) : Optional.empty();
+    }
+
+    /** Whether a stored row has the expiry time of a field. These rows are in the same order as those of the values. */
+    public static boolean isTimeRow(ByteString row) {
+        return row.startsWith(TIMES);
     }
 
     /** How many expiry times of fields a change writes. */

@@ -206,7 +206,7 @@ public final class ListValue {
     }
 
     /** Further bytes of a name are the digits of a fraction, in base 256. */
-    private static long position(ByteString name) {
+    static long position(ByteString name) {
         return Elements.numberAt(name, 0, Long.BYTES);
     }
 

@@ -22,6 +22,12 @@ public final class ConsumerGroup {
     private final IdIndex pending;
     private final Map<ByteString, Member> openMembers = new HashMap<>();
 
+    /**
+     * Whether a pending entry was written. The change then has the group's row even if that stays the same, because
+     * only that row tells {@link StreamEdits} the name that belongs to the group's number.
+     */
+    private boolean hasDelivered;
+
     ConsumerGroup(StreamValue stream, ByteString name, ByteString row) {
         this.stream = stream;
         this.name = name;
@@ -42,10 +48,11 @@ public final class ConsumerGroup {
         openMembers.values().forEach(Member::flush);
         update(
                 StreamValue.GROUPS.concat(name),
-                storedRow,
+                hasDelivered ? null : storedRow,
                 state.setPending(pending.state()).build().toByteString());
     }
 
+    /** @param before null to write the row in any case */
     private void update(ByteString rowName, ByteString before, ByteString after) {
         if (!after.equals(before)) {
             rows.update(rowName, after);
@@ -131,6 +138,7 @@ public final class ConsumerGroup {
     /** @param order above 0; released entries are claimed in this order */
     void release(StreamId id, long deliveries, long order) {
         acknowledge(id);
+        hasDelivered = true;
         state.setLastRelease(Math.max(order, state.getLastRelease()));
         pending.insert(
                 id,
@@ -235,6 +243,7 @@ public final class ConsumerGroup {
                     .setConsumer(name)
                     .setMillis(deliveredMillis)
                     .setCount(deliveries);
+            hasDelivered = true;
             pending.insert(id, delivery.build().toByteString());
             owned.insert(id, ByteString.EMPTY);
         }

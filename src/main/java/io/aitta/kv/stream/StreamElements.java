@@ -20,7 +20,7 @@ import java.util.Set;
 /** Translates between the rows of a {@link StreamValue} and {@link Element}s. An instance decodes one stream, in order. */
 public final class StreamElements {
     /** In the name of a group's row, the position of the letter after the group's number. */
-    private static final int KIND = 1 + Long.BYTES;
+    static final int KIND = 1 + Long.BYTES;
 
     /** What a stream has until it uses idempotent ids. This element may be left out. */
     public static final Element NO_IDEMPOTENCY =

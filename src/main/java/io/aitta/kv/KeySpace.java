@@ -430,9 +430,10 @@ public final class KeySpace {
 
     /** At most {@code limit} entries of the expiry index that are due, the earliest first; fewer if keys are long. */
     List<ExpiryEntry> dueEntries(int limit) {
-        if (slots.equals(SlotRange.ALL)
-                && (following().isPresent()
-                        || obeysLegacyKey && get(Follower.LEGACY_KEY).isPresent())) {
+        if (following().isPresent()
+                || obeysLegacyKey
+                        && slots.equals(SlotRange.ALL)
+                        && get(Follower.LEGACY_KEY).isPresent()) {
             return List.of();
         }
         return new DueEntries(rows, slots, timestampMillis).take(limit);

@@ -12,8 +12,11 @@ import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.transfer.ExportFile;
 import io.aitta.cli.tools.transfer.Pump;
+import io.aitta.cli.tools.transfer.RedisExporter;
+import io.aitta.cli.tools.transfer.RedisExporter.Mode;
 import io.aitta.cli.tools.transfer.RowFormat;
 import io.aitta.cli.tools.transfer.TableRows;
+import io.aitta.cli.tools.transfer.TransferFailure;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
@@ -22,29 +25,39 @@ import io.aitta.proto.v1.ErrorReason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Writes the keys of a table into a file. */
+/** Writes the keys of a table into a file, or into a Redis server. */
 @Command(
         name = "export",
         description = {
-            "Exports the keys and values of a table to a file, with their remaining times to live.",
+            "Exports the keys and values of a table to a file or a Redis server, with their times to live.",
             "A row has the fields key, key_encoding, value, encoding and remaining_millis. Keys and "
                     + "values that are not UTF-8 are in base64. Each partition is exported from a snapshot, one "
                     + "partition after the other. Keys that exist all the time are exported exactly once.",
             "A collection has one or more rows with its type, the offset of the row's first element, and an array "
                     + "of elements as the value. Collections are read as they are now, not from the snapshot.",
             "FILE.progress records the progress, and --resume continues from there after an "
-                    + "interruption. A FILE without FILE.progress is complete."
+                    + "interruption. A FILE without FILE.progress is complete.",
+            "With redis[s]://[user:password@]host[:port][/database] as FILE, it copies all types into that database "
+                    + "of Redis or Valkey (default: 0), which must be empty. The password can also be in "
+                    + "REDISCLI_AUTH. Until the export is complete, the key aitta:export there records the progress.",
+            "--follow then applies every later change, and shows the lag until Ctrl-C. To switch over, stop it and "
+                    + "the writers, run the command with --finish, and start the writers on Redis. See "
+                    + "docs/MOVING-DATA.md."
         },
         footerHeading = "JSON: {\"rows\",\"bytes\",\"complete\"}; with - only the rows are printed",
         footer = {
             "  aitta export backup.jsonl",
             "  aitta export backup.jsonl --resume",
             "  aitta -t users export users.csv --prefix user:",
-            "  aitta export - --format csv | gzip > backup.csv.gz"
+            "  aitta export - --format csv | gzip > backup.csv.gz",
+            "  aitta export redis://10.0.0.5:6379 --follow",
+            "  aitta export redis://10.0.0.5:6379 --finish"
         })
 final class ExportCommand extends CliCommand {
     @Mixin
@@ -62,11 +75,25 @@ final class ExportCommand extends CliCommand {
     @Option(names = "--overwrite", description = "Replace FILE if it exists.")
     private boolean overwrite;
 
+    @Option(names = "--follow", description = "Keep applying the changes of the table to Redis until Ctrl-C.")
+    private boolean follow;
+
+    @Option(
+            names = "--finish",
+            description = "End a --follow: resume it, and exit when Redis has everything and the writers have stopped.")
+    private boolean finish;
+
     @Mixin
     private ReadMixin reads;
 
     @Override
     public Integer call() {
+        if (transfer.isRedis()) {
+            return new ToRedis().run();
+        }
+        if (follow || finish) {
+            throw CommandException.badInput("--follow and --finish need a redis:// or rediss:// URL, not a file");
+        }
         RowFormat format = transfer.format();
         boolean resume = transfer.resume();
         try (ExportFile file = open(format, resume)) {
@@ -155,5 +182,54 @@ final class ExportCommand extends CliCommand {
     private KeyRange range() {
         KeyRange range = prefix == null ? KeyRange.all() : KeyRange.ofPrefix(prefix);
         return tag == null ? range : range.withTag(Values.utf8(tag));
+    }
+
+    private final class ToRedis implements RedisExporter.Listener {
+        int run() {
+            for (String option : List.of("--prefix", "--tag", "--overwrite", "--format", "--consistency")) {
+                if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
+                    throw CommandException.badInput(
+                            option + " is for files; an export to Redis copies a whole table into an empty database");
+                }
+            }
+            var address = transfer.redisAddress(io().environment());
+            var mode = finish ? Mode.FINISH : follow ? Mode.FOLLOW : Mode.COPY;
+            progress.start();
+            if (mode != Mode.COPY) {
+                progress.enable();
+            }
+            var exporter = new RedisExporter(client(), settings().table(), settings().timeout(), address, this);
+            try (var interrupts = InterruptHandler.onCtrlC(exporter::stop)) {
+                return report(exporter.run(mode, transfer.resume()), mode);
+            } catch (TransferFailure e) {
+                throw CommandException.rejected(e.getMessage());
+            } catch (IOException e) {
+                throw CommandException.rejected(address + ": " + e.getMessage());
+            }
+        }
+
+        private int report(RedisExporter.Result end, Mode mode) {
+            if (!end.complete()) {
+                warn(transfer.stoppedAfter(end.rows()) + (mode == Mode.COPY ? "" : ", and --finish ends the export"));
+            }
+            String unit = mode == Mode.COPY ? " keys\n" : " keys and changes\n";
+            print(() -> end.complete() ? "exported " + end.rows() + unit : "", () -> Json.of(end));
+            return end.complete() ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
+        }
+
+        @Override
+        public void copied(long rows, long bytes) {
+            progress.update(rows, bytes, 0, 0);
+        }
+
+        @Override
+        public void followed(long rows, String lag) {
+            progress.update(0, 0, () -> String.format(Locale.ROOT, "%,d keys and changes  %s", rows, lag));
+        }
+
+        @Override
+        public void warn(String sentence) {
+            ExportCommand.this.warn(sentence);
+        }
     }
 }

@@ -22,11 +22,13 @@ import io.aitta.cli.tools.transfer.RedisFollower;
 import io.aitta.cli.tools.transfer.RedisRows;
 import io.aitta.cli.tools.transfer.RowFormat;
 import io.aitta.cli.tools.transfer.RowWriter;
+import io.aitta.cli.tools.transfer.TransferFailure;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaTable;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.Table;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,12 +36,14 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Writes the rows of a file, or the keys of a Redis server, into tables. */
+/** Writes the rows of a file, or the keys of a Redis server or cluster, into tables. */
 @Command(
         name = "import",
         description = {
@@ -55,9 +59,11 @@ import picocli.CommandLine.Option;
                     + "password can also be in REDISCLI_AUTH. Writes to Redis during the import may be missed.",
             "--follow misses none. It attaches as a replica, loads a snapshot into empty tables, applies every "
                     + "later change, and shows the lag until Ctrl-C. To switch over, stop it and the writers, run "
-                    + "the command with --finish, and start the writers on Aitta. Both need the role admin for the tables. See docs/MOVING-DATA.md."
+                    + "the command with --finish, and start the writers on Aitta. Both need the role admin for the tables. See docs/MOVING-DATA.md.",
+            "If the URL names any node of a Redis Cluster, --follow takes all its primaries, into a table that may be "
+                    + "sharded. It continues after a failover there, and stops with an error if slots move."
         },
-        footerHeading = "JSON: {\"rows\",\"written\",\"kept\",\"failed\",\"complete\"}",
+        footerHeading = "JSON: {\"rows\",\"written\",\"kept\",\"failed\",\"complete\"}; with --detach {\"tables\"}",
         footer = {
             "  aitta import backup.jsonl",
             "  aitta -t users import users.csv --on-error skip",
@@ -94,16 +100,15 @@ final class ImportCommand extends CliCommand {
     private boolean finish;
 
     @Option(
+            names = "--detach",
+            description = "End a --follow whose Redis is lost: the tables keep what they have, and expire keys again.")
+    private boolean detach;
+
+    @Option(
             names = "--progress-file",
             paramLabel = "FILE",
             description = "Where to record the progress (default for Redis: HOST-PORT.import.progress).")
     private Path progressFile;
-
-    @Option(
-            names = "--redis-ca",
-            paramLabel = "FILE",
-            description = "The certificate authority for rediss://, in PEM (default: the system's).")
-    private Path redisCa;
 
     private int worst = ExitStatus.DONE;
 
@@ -113,7 +118,10 @@ final class ImportCommand extends CliCommand {
         if (onError != null && !onError.equals("stop") && !onError.equals("skip")) {
             throw CommandException.badInput("--on-error is stop or skip, not " + Text.quote(onError));
         }
-        if (RedisAddress.isUrl(transfer.name())) {
+        if (detach && (follows() || !transfer.isRedis())) {
+            throw CommandException.badInput("--detach needs a redis:// or rediss:// URL, and no --follow or --finish");
+        }
+        if (transfer.isRedis()) {
             return new FromRedis().run();
         }
         if (follows()) {
@@ -200,27 +208,28 @@ final class ImportCommand extends CliCommand {
         return worst;
     }
 
+    private record Detached(List<String> tables) {}
+
     private final class FromRedis implements RedisFollower.Target {
         private final RedisAddress address;
         private final Path file;
         private long bytes;
 
         FromRedis() {
-            try {
-                address = RedisAddress.parse(transfer.name(), io().environment().get("REDISCLI_AUTH"), redisCa);
-            } catch (IllegalArgumentException e) {
-                throw CommandException.badInput(e.getMessage());
-            }
+            address = transfer.redisAddress(io().environment());
             file = progressFile(Path.of(address.host() + "-" + address.port()));
         }
 
         int run() {
             progress.start();
             try {
+                if (detach) {
+                    return detach();
+                }
                 var result = follows() ? follow() : copy();
                 worst = result.failed() > 0 ? ExitStatus.BAD_INPUT : worst;
                 return report(result, follows() ? "keys and changes" : "keys");
-            } catch (RedisFollower.Failure e) {
+            } catch (TransferFailure e) {
                 throw CommandException.rejected(e.getMessage());
             } catch (IOException e) {
                 String problem = e instanceof FileSystemException local
@@ -277,6 +286,11 @@ final class ImportCommand extends CliCommand {
             }
         }
 
+        private int detach() throws IOException {
+            var tables = new RedisFollower(address, this, file, false).detach();
+            return printResult("detached " + String.join(", ", tables), () -> Json.of(new Detached(tables)));
+        }
+
         @Override
         public String tableOf(int database) {
             return database == 0
@@ -286,19 +300,24 @@ final class ImportCommand extends CliCommand {
 
         @Override
         public AittaTable open(String table) {
-            var existing = admin().listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
-                    .filter(one -> one.getName().equals(table))
-                    .findAny();
-            if (existing.isEmpty()) {
+            if (!detach && find(table).isEmpty()) {
                 admin().createTable(CreateTableRequest.newBuilder()
                         .setName(table)
                         .setSinglePartition(true)
                         .build());
-            } else if (follows() && existing.get().getSharded()) {
-                throw CommandException.badInput("table " + Text.quote(table) + " is sharded; --follow needs a "
-                        + "single-partition table, in which any keys can change atomically");
             }
             return client().table(table).withDeadline(settings().timeout());
+        }
+
+        @Override
+        public boolean isSharded(String table) {
+            return find(table).filter(Table::getSharded).isPresent();
+        }
+
+        private Optional<Table> find(String table) {
+            return admin().listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
+                    .filter(one -> one.getName().equals(table))
+                    .findAny();
         }
 
         @Override

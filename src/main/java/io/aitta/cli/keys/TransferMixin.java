@@ -2,18 +2,22 @@ package io.aitta.cli.keys;
 
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.text.Text;
+import io.aitta.cli.tools.transfer.RedisAddress;
 import io.aitta.cli.tools.transfer.RowFormat;
 import io.aitta.config.LocalPaths;
 import java.nio.file.Path;
+import java.util.Map;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The file and the format of {@code export} and {@code import}. */
+/** The file or the Redis server, and the format, of {@code export} and {@code import}. */
 final class TransferMixin {
     /** The file name that means stdin or stdout. */
     private static final String PIPE = "-";
 
-    @Parameters(paramLabel = "FILE", description = "The file; - is a pipe: standard output or input.")
+    @Parameters(
+            paramLabel = "FILE",
+            description = "The file, or the URL of Redis. - is a pipe: standard output or input.")
     private String file;
 
     @Option(
@@ -25,6 +29,25 @@ final class TransferMixin {
 
     @Option(names = "--resume", description = "Continue the same command after it was interrupted.")
     private boolean resume;
+
+    @Option(
+            names = "--redis-ca",
+            paramLabel = "FILE",
+            description = "The certificate authority for rediss://, in PEM (default: the system's).")
+    private Path redisCa;
+
+    boolean isRedis() {
+        return RedisAddress.isUrl(file);
+    }
+
+    /** @param environment may have the password */
+    RedisAddress redisAddress(Map<String, String> environment) {
+        try {
+            return RedisAddress.parse(file, environment.get("REDISCLI_AUTH"), redisCa);
+        } catch (IllegalArgumentException e) {
+            throw CommandException.badInput(e.getMessage());
+        }
+    }
 
     boolean isPipe() {
         return file.equals(PIPE);

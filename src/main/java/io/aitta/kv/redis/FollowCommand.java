@@ -1,20 +1,25 @@
 package io.aitta.kv.redis;
 
-import static io.aitta.kv.redis.StreamGroupCommands.withSize;
-
 import io.aitta.common.Feature;
 import io.aitta.kv.Follower;
+import io.aitta.kv.RowLayout;
+import io.aitta.kv.WrongPartition;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.proto.record.v1.Following;
+import io.aitta.proto.v1.RedisReply;
+import java.util.List;
 
 /**
- * FOLLOW, Aitta's own command, which reads and changes whether a table is a {@link Follower} of a Redis server.
+ * FOLLOW, Aitta's own command, which reads and changes whether a partition is a {@link Follower} of Redis.
  *
  * <pre>
- *   START run position   1 if the table now follows; 0 if it followed already
- *   STATUS               the run and the position; nil if the table does not follow
- *   STOP [run]           1 if the table followed (in this run), and is now an ordinary one; else 0
+ *   START run position   1 if the partition now follows, with this position for source 0; 0 if it followed already
+ *   STATUS               the run and the position of each source; nil if the partition does not follow
+ *   SLOTS                the first and the last slot of the partition
+ *   STOP [run]           1 if the partition followed (in this run), and is now an ordinary one; else 0
  * </pre>
+ *
+ * Each form may end with {@code KEY key}, which selects the partition of that key. A sharded table requires this.
  */
 final class FollowCommand {
     /** Each replica keeps the run in memory. */
@@ -23,31 +28,71 @@ final class FollowCommand {
     private FollowCommand() {}
 
     static void register(Registry registry) {
+        var keys = Keys.found(call -> hasKey(call) ? List.of(call.size() - 1) : List.of());
         registry.since(Feature.FOLLOWING_STATE)
-                .add("follow", -2, DataCommand.Access.ADMIN, Keys.NONE, FollowCommand::prepare);
+                .add("follow", -2, DataCommand.Access.ADMIN, keys, FollowCommand::prepare);
     }
 
-    static void requireAlone(Invocation call) {
-        if (call.isNested() || call.table().getSharded()) {
+    private static boolean hasKey(Arguments call) {
+        return call.size() >= 4 && call.word(call.size() - 2).equals("KEY");
+    }
+
+    /** @param hasKey whether the call selects a partition */
+    static void requireAlone(Invocation call, boolean hasKey) {
+        if (call.isNested()) {
+            throw new RedisException("ERR " + call.word(0) + " can be part of no transaction or script");
+        }
+        if (call.table().getSharded() && !hasKey) {
             throw new RedisException(
-                    "ERR " + call.word(0) + " needs a single-partition table, and no transaction or script");
+                    "ERR " + call.word(0) + " needs a single-partition table, or a key that selects the partition");
         }
     }
 
     private static Action prepare(Invocation call) {
-        requireAlone(call);
+        boolean hasKey = hasKey(call);
+        requireAlone(call, hasKey);
+        var action = subcommand(call, call.size() - (hasKey ? 2 : 0));
+        return keys -> {
+            if (hasKey) {
+                // No row of the key is read, so nothing else would redirect the command after a split.
+                WrongPartition.check(RowLayout.value(call.bytes(call.size() - 1)), keys.slots());
+            }
+            return action.run(keys);
+        };
+    }
+
+    /** @param size the number of arguments before KEY */
+    private static Action subcommand(Invocation call, int size) {
         return switch (call.word(1)) {
-            case "START" -> start(withSize(call, 4));
-            case "STOP" -> stop(call);
+            case "START" -> start(require(call, size == 4));
+            case "STOP" -> stop(require(call, size <= 3), size == 3);
             case "STATUS" -> {
-                withSize(call, 2);
-                yield keys -> keys.following()
-                        .map(state -> Replies.array(Replies.bulk(state.getRun()), Replies.integer(state.getPosition())))
-                        .orElse(Replies.NIL);
+                require(call, size == 2);
+                yield keys -> keys.following().map(FollowCommand::status).orElse(Replies.NIL);
+            }
+            case "SLOTS" -> {
+                require(call, size == 2);
+                yield keys -> Replies.array(
+                        Replies.integer(keys.slots().first()),
+                        Replies.integer(keys.slots().last()));
             }
             default ->
-                throw new RedisException("ERR unknown subcommand '" + call.text(1) + "'. Use START, STATUS or STOP.");
+                throw new RedisException(
+                        "ERR unknown subcommand '" + call.text(1) + "'. Use START, STATUS, SLOTS or STOP.");
         };
+    }
+
+    private static Invocation require(Invocation call, boolean hasRightSize) {
+        if (!hasRightSize) {
+            throw call.wrongSubcommandArity();
+        }
+        return call;
+    }
+
+    private static RedisReply status(Following state) {
+        var reply = Replies.array().addElements(Replies.bulk(state.getRun()));
+        state.getPositionsList().forEach(position -> reply.addElements(Replies.integer(position)));
+        return reply.build();
     }
 
     private static Action start(Invocation call) {
@@ -56,7 +101,7 @@ final class FollowCommand {
         }
         var first = Following.newBuilder()
                 .setRun(call.text(2))
-                .setPosition(call.integer(3))
+                .addPositions(call.integer(3))
                 .build();
         return keys -> {
             boolean starts = keys.following().isEmpty();
@@ -67,11 +112,10 @@ final class FollowCommand {
         };
     }
 
-    private static Action stop(Invocation call) {
-        call.requireAtMost(3);
+    private static Action stop(Invocation call, boolean hasRun) {
         return keys -> {
             boolean stops = keys.following()
-                    .filter(state -> !call.hasAfter(1) || state.getRun().equals(call.text(2)))
+                    .filter(state -> !hasRun || state.getRun().equals(call.text(2)))
                     .isPresent();
             if (stops) {
                 keys.setFollowing(Following.getDefaultInstance());

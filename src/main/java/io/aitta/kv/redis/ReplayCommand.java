@@ -4,6 +4,9 @@ import static io.aitta.kv.Follower.LEGACY_KEY;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.Follower;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Strings;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -17,36 +20,76 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * REPLAY run after (position count argument ...) ..., Aitta's own command, with which a table follows a Redis server. It
- * runs the commands whose position is beyond the table's, and stores the last position in the same operation. So each
- * takes effect once, however often and by whichever process it is sent. If one fails, none has an effect.
+ * REPLAY run [FROM source key first-slot last-slot] after (position count argument ...) ..., Aitta's own command, with
+ * which a partition follows Redis. It runs the commands whose position is beyond the partition's, and stores the last
+ * position in the same operation. So each takes effect once, however often and by whichever process it is sent. If one
+ * fails, none has an effect.
  *
- * <p>The reply is 0, and nothing is done, if the table is not in this run or has not reached the position {@code after}.
- * {@link FollowCommand} starts a run.
+ * <p>Each source, numbered from 0, has its own position. The key selects the partition, and is neither read nor written.
+ * The slots are those whose changes the caller has included. Without FROM, as release 0.1.0 sends it, the source is 0 and
+ * the table must be single-partition.
+ *
+ * <p>The reply is 1, or else {@link #NOT_FOLLOWING} or {@link #OTHER_SLOTS}, and then nothing is done. {@link
+ * FollowCommand} starts a run.
  */
 public final class ReplayCommand {
+    /** The reply if the partition is not in this run, or has not reached the position {@code after}. */
+    public static final int NOT_FOLLOWING = 0;
+
+    /** The reply if the partition does not own exactly the given slots, because it was split. */
+    public static final int OTHER_SLOTS = -1;
+
+    /** The position of the argument {@code key}. */
+    private static final int KEY = 4;
+
     /** @param arguments empty to advance only the position */
     private record Change(long position, List<ByteString> arguments) {}
 
     private ReplayCommand() {}
 
     static void register(Registry registry) {
-        registry.add("replay", -5, DataCommand.Access.GROW, Keys.NONE, ReplayCommand::prepare);
+        var keys = Keys.found(call -> hasSource(call) ? List.of(KEY) : List.of());
+        registry.add("replay", -5, DataCommand.Access.GROW, keys, ReplayCommand::prepare);
+    }
+
+    private static boolean hasSource(Arguments call) {
+        return call.size() > KEY && call.word(2).equals("FROM");
     }
 
     private static Action prepare(Invocation call) {
-        FollowCommand.requireAlone(call);
-        long after = call.integer(2);
-        var changes = changes(call);
+        boolean hasSource = hasSource(call);
+        FollowCommand.requireAlone(call, hasSource);
+        int afterAt = hasSource ? KEY + 3 : 2;
+        if (!call.hasAfter(afterAt)) {
+            throw RedisException.syntax();
+        }
+        int source = hasSource ? source(call) : 0;
+        long firstSlot = hasSource ? call.integer(KEY + 1) : SlotRange.ALL.first();
+        long lastSlot = hasSource ? call.integer(KEY + 2) : SlotRange.ALL.last();
+        long after = call.integer(afterAt);
+        var changes = changes(call, afterAt + 1);
         // In Redis, a key without a time to live never expires.
         var table = call.table().toBuilder().clearDefaultTimeToLiveMillis().build();
         return keys -> {
+            if (keys.slots().first() != firstSlot || keys.slots().last() != lastSlot) {
+                return Replies.integer(OTHER_SLOTS);
+            }
             boolean isLegacy = keys.obeysLegacyKey() && !Feature.FOLLOWING_STATE.isEnabledAt(table.getClusterVersion());
             var following = (isLegacy ? legacyPosition(keys) : keys.following())
-                    .filter(stored -> stored.getRun().equals(call.text(1)) && stored.getPosition() >= after);
-            following.ifPresent(stored -> replay(stored, changes, table, keys, isLegacy));
-            return Replies.flag(following.isPresent());
+                    .filter(stored -> stored.getRun().equals(call.text(1)))
+                    .filter(stored -> Follower.positionOf(stored, source) >= after);
+            following.ifPresent(stored -> replay(stored, source, changes, table, keys, isLegacy));
+            return Replies.integer(following.isPresent() ? 1 : NOT_FOLLOWING);
         };
+    }
+
+    private static int source(Invocation call) {
+        RedisException.requireEnabled(Feature.FOLLOWING_STATE, call.table().getClusterVersion(), "FROM");
+        long source = call.integer(3);
+        if (source < 0 || source >= Follower.MAX_SOURCES) {
+            throw new RedisException("ERR the source is a number from 0 to " + (Follower.MAX_SOURCES - 1));
+        }
+        return (int) source;
     }
 
     /** For the importer of release 0.1.0, which can continue until the upgrade is finalized. */
@@ -60,15 +103,15 @@ public final class ReplayCommand {
                 : Numbers.read(ByteString.copyFromUtf8(parts[1])).stream()
                         .mapToObj(position -> Following.newBuilder()
                                 .setRun(parts[0])
-                                .setPosition(position)
+                                .addPositions(position)
                                 .build())
                         .findAny();
     }
 
-    private static List<Change> changes(Invocation call) {
+    private static List<Change> changes(Invocation call, int from) {
         var changes = new ArrayList<Change>();
         long last = Long.MIN_VALUE;
-        for (int at = 3; at < call.size(); ) {
+        for (int at = from; at < call.size(); ) {
             long position = call.integer(at);
             long count = call.hasAfter(at) ? call.integer(at + 1) : -1;
             at += 2;
@@ -83,18 +126,19 @@ public final class ReplayCommand {
     }
 
     private static void replay(
-            Following stored, List<Change> changes, TableSettings table, KeySpace keys, boolean isLegacy) {
+            Following stored, int source, List<Change> changes, TableSettings table, KeySpace keys, boolean isLegacy) {
+        long reached = Follower.positionOf(stored, source);
         long last = changes.get(changes.size() - 1).position;
-        if (last <= stored.getPosition()) {
+        if (last <= reached) {
             return;
         }
         keys.ignoringExpiry(() -> changes.stream()
-                .filter(change -> change.position > stored.getPosition() && !change.arguments.isEmpty())
+                .filter(change -> change.position > reached && !change.arguments.isEmpty())
                 .forEach(change -> run(change.arguments, table, keys, isLegacy)));
         if (isLegacy) {
             keys.put(LEGACY_KEY, ByteString.copyFromUtf8(stored.getRun() + " " + last), 0, KeySpace.SILENT);
         } else {
-            keys.setFollowing(stored.toBuilder().setPosition(last).build());
+            keys.setFollowing(Follower.withPosition(stored, source, last));
         }
     }
 
@@ -108,11 +152,18 @@ public final class ReplayCommand {
         if (DataCommands.find(command) == null) {
             throw RedisException.limit("the command is not supported");
         }
+        if (!keys.slots().equals(SlotRange.ALL) && !ownsAll(keys.slots(), DataCommands.keysOf(command))) {
+            throw RedisException.limit("the keys of the command are in several partitions");
+        }
         var reply = DataCommands.runNested(command, table, keys);
         if (reply.getKind() == RedisReply.Kind.ERROR) {
             throw RedisException.limit(reply.getText().toStringUtf8());
         } else if (isLegacy && DataCommands.keysOf(command).contains(LEGACY_KEY)) {
             throw RedisException.limit("the key " + LEGACY_KEY.toStringUtf8() + " is reserved");
         }
+    }
+
+    private static boolean ownsAll(SlotRange slots, List<ByteString> keys) {
+        return keys.stream().allMatch(key -> slots.contains(KeyHash.slotOf(key.toByteArray())));
     }
 }

@@ -9,6 +9,7 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.stream.Stream;
 
 /** A {@code redis-server} to compare with, and a connection to it. */
@@ -24,11 +25,12 @@ public final class RealRedis implements AutoCloseable {
             this.variable = variable;
         }
 
-        public RealRedis start(Path directory) throws IOException {
+        /** @param options further arguments of the server */
+        public RealRedis start(Path directory, String... options) throws IOException {
             String program = System.getenv(variable);
             Prerequisites.require(
                     program != null && Files.isExecutable(Path.of(program)), "the server that " + variable + " names");
-            return new RealRedis(directory, program);
+            return new RealRedis(directory, program, options);
         }
     }
 
@@ -48,11 +50,12 @@ public final class RealRedis implements AutoCloseable {
         return "redis-server";
     }
 
-    private RealRedis(Path directory, String program) throws IOException {
+    private RealRedis(Path directory, String program, String... options) throws IOException {
         try (var socket = new ServerSocket(0)) {
             port = socket.getLocalPort();
         }
         var command = new ProcessBuilder(program, "--bind", "127.0.0.1", "--port", "" + port, "--save", "");
+        command.command().addAll(List.of(options));
         command.environment().put("LC_ALL", "C");
         server = command.directory(directory.toFile())
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)

@@ -3,6 +3,7 @@ package io.aitta.cli.keys;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Lists;
+import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.redis.RealRedis;
@@ -21,6 +22,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -96,6 +98,29 @@ class CurrentServersImportTest extends SingleNodeFixture {
 
     @ParameterizedTest
     @EnumSource
+    void anExportRepeatsTheEffectsOfEveryWriteCommand(Current current) throws IOException {
+        start(current);
+        write("snapshot:");
+        loadSnapshot();
+        try (var back = kind.start(directory)) {
+            String export = "export redis://127.0.0.1:" + back.address().getPort();
+            try (var running = new RunningCommand(shell, export + " --follow")) {
+                running.await("the copy is complete", () -> RedisExportTest.hasCopiedAll(back.client()));
+            }
+            write("replicated:");
+            assertThat(importing("--finish").status()).isZero();
+            var finished = shell.runLine(export + " --finish");
+            assertThat(finished.status()).as(finished.err()).isZero();
+            // No command sets the statistics of idempotent ids.
+            UnaryOperator<String> withoutCounters = text -> text.replaceAll("iids-(added|duplicates), \\d+", "");
+            assertThat(Maps.transformValues(content(back.client()), value -> withoutCounters.apply(value.toString())))
+                    .containsExactlyInAnyOrderEntriesOf(
+                            Maps.transformValues(content(redis), value -> withoutCounters.apply(value.toString())));
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource
     void everyTypeSurvivesImportExportBackupAndRestore(Current current) throws IOException {
         start(current);
         write("");
@@ -164,6 +189,11 @@ class CurrentServersImportTest extends SingleNodeFixture {
         @Override
         public AittaTable open(String table) {
             return aitta.client().table(table);
+        }
+
+        @Override
+        public boolean isSharded(String table) {
+            return false;
         }
 
         @Override

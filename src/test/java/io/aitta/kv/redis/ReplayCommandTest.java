@@ -9,6 +9,7 @@ import io.aitta.api.redis.RespClient;
 import io.aitta.proto.v1.RedisReply;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Function;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -66,6 +67,42 @@ class ReplayCommandTest extends SingleNodeFixture {
         } finally {
             restartVersions(); // recreates the table, without the setting
         }
+    }
+
+    @Test
+    void eachSourceHasItsOwnPosition() {
+        run("REPLAY run FROM 0 k 0 16383 0 7 2 INCR n");
+        run("REPLAY run FROM 2 k 0 16383 " + Long.MIN_VALUE + " 3 2 INCR n");
+        run("REPLAY run FROM 2 k 0 16383 3 3 2 INCR n");
+        assertThat(run("REPLAY run FROM 1 k 0 16383 3 4 2 INCR n").getInteger()).isZero();
+        assertThat(run("GET n").getText().toStringUtf8()).isEqualTo("2");
+        assertThat(run("FOLLOW STATUS").getElementsList().stream().skip(1).map(RedisReply::getInteger))
+                .containsExactly(7L, Long.MIN_VALUE, 3L);
+        assertThatThrownBy(() -> run("REPLAY run FROM 1000 k 0 16383 0 1 0")).hasMessageContaining("0 to 999");
+    }
+
+    /** The key b has slot 3300, and the key a has slot 15495. */
+    @Test
+    void theChildOfASplitInheritsThePositionAndRejectsChangesThatWereDividedBefore() {
+        var table = createTable("sharded", 1);
+        Function<String, RedisReply> call =
+                command -> table.execute(command.split(" ")).await();
+        assertThatThrownBy(() -> call.apply("FOLLOW STOP")).hasMessageContaining("a key that selects the partition");
+        call.apply("FOLLOW START run 0 KEY b");
+        call.apply("REPLAY run FROM 0 b 0 16383 0 1 2 INCR a 1 5 SET {a}expired v PXAT 1000");
+        splitTable("sharded", 2);
+
+        assertThat(call.apply("REPLAY run FROM 0 b 0 16383 1 2 2 INCR b").getInteger())
+                .isEqualTo(ReplayCommand.OTHER_SLOTS);
+        assertThat(call.apply("FOLLOW SLOTS KEY a").getElementsList().stream().map(RedisReply::getInteger))
+                .containsExactly(8192L, 16383L);
+        assertThatThrownBy(() -> call.apply("REPLAY run FROM 0 a 8192 16383 1 2 3 DEL a b"))
+                .hasMessageContaining("in several partitions");
+        Await.pass(Duration.ofMillis(300)); // several rounds of the sweeper
+        call.apply("REPLAY run FROM 0 a 8192 16383 0 1 2 INCR a 2 2 INCR a 2 2 PERSIST {a}expired");
+        assertThat(call.apply("GET a").getText().toStringUtf8()).isEqualTo("2");
+        assertThat(call.apply("EXISTS {a}expired").getInteger()).isOne();
+        assertThat(call.apply("EXISTS b").getInteger()).isZero();
     }
 
     @Test

@@ -5,63 +5,137 @@ import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Element;
+import io.aitta.kv.Follower;
 import io.aitta.kv.redis.ReplayCommand;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 
 /**
- * A table that follows a database of Redis, and the writes that wait for it. The table itself stores how far it is
- * ({@link ReplayCommand}). Positions are replication offsets, or negative for the rows of the snapshot. Not thread-safe.
+ * A table that follows a database of Redis, and the writes that wait for it. Each partition stores how far it is in the
+ * stream of each source ({@link ReplayCommand}). Positions are replication offsets, or negative for the rows of a snapshot.
+ * The partitions themselves say which slots they own, so a split needs no topology. Not thread-safe.
  */
 final class FollowedTable {
-    /** Commands that take effect together. */
-    record Write(long position, List<List<ByteString>> commands) {}
+    /** The slot of a command that every partition gets. */
+    static final int ALL_SLOTS = -1;
+
+    /** @param words empty to advance only the position */
+    record Command(int slot, List<ByteString> words) {}
+
+    /** Commands that take effect together in each partition. */
+    record Write(long position, List<Command> commands) {}
+
+    /** @param confirmed by source, a position that the partition is known to have reached */
+    record Partition(SlotRange slots, Map<Integer, Long> confirmed) {
+        long confirmedFor(int source) {
+            return confirmed.getOrDefault(source, Follower.START);
+        }
+    }
 
     private final AittaTable table;
     private final String run;
     private final BiConsumer<Write, String> onRejected;
-    private List<Write> waiting = new ArrayList<>();
-    private long confirmed;
+
+    /** By first slot. They cover all slots, but some may have been split since. */
+    private final TreeMap<Integer, Partition> partitions = new TreeMap<>();
+
+    private final Map<Integer, ByteString> keysBySlot = new HashMap<>();
+
+    /** By source. */
+    private Map<Integer, List<Write>> waiting = new TreeMap<>();
 
     /**
-     * @param confirmed a position that the table is known to have reached
+     * @param known as {@link #partitions} has returned them; empty for a table that is not claimed yet
      * @param onRejected gets a write that the table cannot apply, and why. If it returns, the write is left out
      */
-    FollowedTable(AittaTable table, String run, long confirmed, BiConsumer<Write, String> onRejected) {
+    FollowedTable(AittaTable table, String run, List<Partition> known, BiConsumer<Write, String> onRejected) {
         this.table = table;
         this.run = run;
-        this.confirmed = confirmed;
         this.onRejected = onRejected;
+        partitions.put(0, new Partition(SlotRange.ALL, new TreeMap<>()));
+        known.forEach(partition -> partitions.put(partition.slots.first(), partition));
     }
 
     String name() {
         return table.name();
     }
 
-    long confirmed() {
-        return confirmed;
+    List<Partition> partitions() {
+        return List.copyOf(partitions.values());
     }
 
-    /** Empty if the table follows no Redis. */
-    Optional<Following> following() {
-        var status = follow("STATUS");
-        return status.getElementsCount() == 0
-                ? Optional.empty()
-                : Optional.of(Following.newBuilder()
-                        .setRunBytes(status.getElements(0).getText())
-                        .setPosition(status.getElements(1).getInteger())
-                        .build());
+    // ---- the state of the partitions ----------------------------------------------------------------------------
+
+    /** The states of the partitions that follow any Redis. */
+    List<Following> following() {
+        var states = new ArrayList<Following>();
+        forEachPartition(SlotRange.ALL, slot -> status(slot).ifPresent(states::add));
+        return states;
     }
 
-    private RedisReply follow(Object... arguments) {
-        return table.execute(
-                        Element.of("FOLLOW").and(Element.of(arguments).items()).items())
+    private Optional<Following> status(int slot) {
+        var status = follow(slot, "STATUS").getElementsList();
+        if (status.isEmpty()) {
+            return Optional.empty();
+        }
+        var state = Following.newBuilder().setRunBytes(status.get(0).getText());
+        status.stream().skip(1).forEach(position -> state.addPositions(position.getInteger()));
+        return Optional.of(state.build());
+    }
+
+    /**
+     * Learns the current partitions within some slots, and passes the first slot of each to an action. The slots are read
+     * after the action, so the action also reaches a child that is split off meanwhile.
+     */
+    private void forEachPartition(SlotRange range, Consumer<Integer> action) {
+        for (int slot = range.first(); slot <= range.last(); ) {
+            action.accept(slot);
+            var slots = new SlotRange(slot, (int) follow(slot, "SLOTS").getElements(1).getInteger());
+            var parent = partitions.floorEntry(slot).getValue();
+            if (!parent.slots.contains(slots)) {
+                // Partitions are never merged, so this is another table with the same name.
+                throw lost();
+            }
+            partitions.put(slot, new Partition(slots, new TreeMap<>(parent.confirmed)));
+            if (slots.last() < parent.slots.last()) {
+                var rest = new SlotRange(slots.last() + 1, parent.slots.last());
+                partitions.put(rest.first(), new Partition(rest, new TreeMap<>(parent.confirmed)));
+            }
+            slot = slots.last() + 1;
+        }
+    }
+
+    private RedisReply follow(int slot, Object... arguments) {
+        return table.execute(Element.of("FOLLOW")
+                        .and(Element.of(arguments).items())
+                        .and(Element.of("KEY", keyIn(slot)).items())
+                        .items())
                 .await();
+    }
+
+    /** Any key of a slot. The search takes a few milliseconds. */
+    private ByteString keyIn(int slot) {
+        return keysBySlot.computeIfAbsent(slot, missing -> {
+            for (int number = 0; ; number++) {
+                var key = ByteString.copyFromUtf8(Integer.toString(number));
+                if (KeyHash.slotOf(key.toByteArray()) == slot) {
+                    return key;
+                }
+            }
+        });
     }
 
     /**
@@ -69,20 +143,23 @@ final class FollowedTable {
      * switched over to any other content.
      */
     void claim() {
-        var following = following();
-        if (following.isPresent() && following.get().getRun().equals(run)) {
-            return;
+        var before = following();
+        if (before.stream().noneMatch(state -> state.getRun().equals(run))) {
+            boolean hasSnapshot = before.stream()
+                    .flatMap(state -> state.getPositionsList().stream())
+                    .anyMatch(position -> position >= 0);
+            if (hasSnapshot || before.size() < partitions.size() && hasKeys()) {
+                throw new TransferFailure("table '" + name() + "' is not empty; "
+                        + (hasSnapshot ? "continue its import with --resume and its progress file, or " : "")
+                        + "delete its keys with 'aitta -t " + name() + " flush'");
+            }
+            // An empty table may have expired keys, which REPLAY would see.
+            table.flush().await();
         }
-        if (following.map(other -> other.getPosition() >= 0).orElseGet(this::hasKeys)) {
-            throw new RedisFollower.Failure("table '" + name() + "' is not empty; "
-                    + (following.isPresent() ? "continue its import with --resume and its progress file, or " : "")
-                    + "delete its keys with 'aitta -t " + name() + " flush'");
-        }
-        // An empty table may have expired keys, which REPLAY would see.
-        table.flush().await();
-        if (follow("START", run, confirmed).getInteger() == 0) {
-            throw lost();
-        }
+        forEachPartition(SlotRange.ALL, slot -> {
+            follow(slot, "START", run, Follower.START);
+            status(slot).filter(state -> state.getRun().equals(run)).orElseThrow(this::lost);
+        });
     }
 
     private boolean hasKeys() {
@@ -94,65 +171,104 @@ final class FollowedTable {
         return !page.entries().isEmpty();
     }
 
-    /** Makes it an ordinary table again. */
+    /** Makes it an ordinary table again, if it is in this run. */
     void release() {
-        follow("STOP", run);
+        forEachPartition(SlotRange.ALL, slot -> follow(slot, "STOP", run));
     }
 
-    void add(Write write) {
-        waiting.add(write);
+    /** Makes it an ordinary table again, whichever run it is in. */
+    void releaseFromAnyRun() {
+        forEachPartition(SlotRange.ALL, slot -> follow(slot, "STOP"));
     }
 
-    /** Sends the waiting writes as one operation. The previous one must have been settled. */
+    // ---- writes -------------------------------------------------------------------------------------------------
+
+    void add(int source, Write write) {
+        waiting.computeIfAbsent(source, first -> new ArrayList<>()).add(write);
+    }
+
+    /** Sends the waiting writes, as one operation for each source and partition. The previous ones must be settled. */
     void send(WriteWindow<RedisReply> window) {
-        if (!waiting.isEmpty()) {
-            var writes = waiting;
-            waiting = new ArrayList<>();
-            send(window, writes);
-        }
+        var bySource = waiting;
+        waiting = new TreeMap<>();
+        bySource.forEach((source, writes) -> send(window, source, SlotRange.ALL, writes));
     }
 
-    private void send(WriteWindow<RedisReply> window, List<Write> writes) {
-        var command = replay(writes);
+    /** Divides writes among the partitions within some slots. */
+    private void send(WriteWindow<RedisReply> window, int source, SlotRange range, List<Write> writes) {
+        var byPartition = new LinkedHashMap<SlotRange, List<Write>>();
+        for (Write write : writes) {
+            for (Command command : write.commands) {
+                var receivers = command.slot == ALL_SLOTS
+                        ? within(range)
+                        : List.of(partitions.floorEntry(command.slot).getValue());
+                for (Partition partition : receivers) {
+                    var parts = byPartition.computeIfAbsent(partition.slots, first -> new ArrayList<>());
+                    if (parts.isEmpty() || parts.get(parts.size() - 1).position != write.position) {
+                        parts.add(new Write(write.position, new ArrayList<>()));
+                    }
+                    parts.get(parts.size() - 1).commands.add(command);
+                }
+            }
+        }
+        byPartition.forEach((slots, parts) -> sendToPartition(window, source, slots, parts));
+    }
+
+    private Collection<Partition> within(SlotRange range) {
+        return partitions.subMap(range.first(), true, range.last(), true).values();
+    }
+
+    private void sendToPartition(WriteWindow<RedisReply> window, int source, SlotRange slots, List<Write> writes) {
+        var command = replay(source, slots, writes);
         window.add(new Element(command).bytes(), () -> RowWriter.execute(table, command), (reply, failure) -> {
-            if (failure == null && reply.getInteger() == 0) {
+            if (failure == null && reply.getInteger() == ReplayCommand.NOT_FOLLOWING) {
                 throw lost();
+            } else if (failure == null && reply.getInteger() == ReplayCommand.OTHER_SLOTS) {
+                forEachPartition(slots, slot -> {});
+                sendInTurn(source, slots, List.of(writes));
             } else if (failure == null) {
-                confirmed = Math.max(confirmed, writes.get(writes.size() - 1).position);
+                long last = writes.get(writes.size() - 1).position;
+                within(slots).forEach(partition -> partition.confirmed.merge(source, last, Math::max));
             } else if (!RowWriter.BAD_KEY.contains(failure.reason())) {
                 throw failure;
             } else if (writes.size() == 1) {
                 onRejected.accept(writes.get(0), failure.getMessage());
             } else {
-                sendInHalves(writes);
+                // Finds the write that is at fault, unless they exceed a limit only together.
+                int half = writes.size() / 2;
+                sendInTurn(source, slots, List.of(writes.subList(0, half), writes.subList(half, writes.size())));
             }
         });
     }
 
-    /** Finds the write that is at fault, unless they exceed a limit only together. */
-    private void sendInHalves(List<Write> writes) {
+    /** Sends each batch when the one before has been applied. */
+    private void sendInTurn(int source, SlotRange slots, List<List<Write>> batches) {
         var window = new WriteWindow<RedisReply>(1, Pump.TRIES);
-        send(window, writes.subList(0, writes.size() / 2));
-        send(window, writes.subList(writes.size() / 2, writes.size()));
-        window.settle();
+        for (var batch : batches) {
+            send(window, source, slots, batch);
+            window.settle();
+        }
     }
 
-    private List<ByteString> replay(List<Write> writes) {
-        var arguments = new ArrayList<>(Element.of("REPLAY", run, confirmed).items());
+    private List<ByteString> replay(int source, SlotRange slots, List<Write> writes) {
+        long after = partitions.get(slots.first()).confirmedFor(source);
+        var arguments = new ArrayList<>(
+                Element.of("REPLAY", run, "FROM", source, keyIn(slots.first()), slots.first(), slots.last(), after)
+                        .items());
         for (Write write : writes) {
             var position = ByteString.copyFromUtf8(Long.toString(write.position));
             for (var command : write.commands) {
                 arguments.add(position);
-                arguments.add(ByteString.copyFromUtf8(Integer.toString(command.size())));
-                arguments.addAll(command);
+                arguments.add(ByteString.copyFromUtf8(Integer.toString(command.words.size())));
+                arguments.addAll(command.words);
             }
         }
         return arguments;
     }
 
-    private RedisFollower.Failure lost() {
-        return new RedisFollower.Failure("table '" + name()
-                + "' no longer follows this import, because of --finish, FOLLOW STOP, a flush, a restore,"
+    private TransferFailure lost() {
+        return new TransferFailure("table '" + name()
+                + "' no longer follows this import, because of --finish, --detach, FOLLOW STOP, a flush, a restore,"
                 + " another import, or the upgrade from release 0.1.0" + RedisFollower.START_AGAIN);
     }
 }

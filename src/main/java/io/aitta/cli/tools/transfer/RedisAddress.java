@@ -63,6 +63,11 @@ public record RedisAddress(
                 .map(text -> URLDecoder.decode(text.replace("+", "%2B"), StandardCharsets.UTF_8));
     }
 
+    /** Another node of the same Redis Cluster. */
+    RedisAddress at(String otherHost, int otherPort) {
+        return new RedisAddress(tls, user, password, otherHost, otherPort, database, ca);
+    }
+
     boolean includes(int number) {
         return database.orElse(number) == number;
     }

@@ -95,6 +95,19 @@ final class RedisSource implements AutoCloseable {
         connection = address.connect();
     }
 
+    RedisAddress address() {
+        return address;
+    }
+
+    boolean isClusterNode() {
+        return info("cluster", "cluster_enabled").orElse("0").equals("1");
+    }
+
+    /** The reply to CLUSTER NODES. */
+    String clusterNodes() {
+        return call("CLUSTER", "NODES").text();
+    }
+
     /** Changes when the server restarts, which invalidates cursors. */
     String runId() {
         return info("server", "run_id").orElse("");

@@ -7,6 +7,7 @@ import io.aitta.kv.rdb.RdbFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -29,6 +30,7 @@ final class RedisTransaction {
     private int database;
     private boolean isOpen;
     private boolean isFromWriter;
+    private String slotMove;
 
     private RedisTransaction(RedisAddress address, Set<Integer> followed, int database) {
         this.address = address;
@@ -58,6 +60,11 @@ final class RedisTransaction {
         return unsupported;
     }
 
+    /** The name of a command with which a node of a Redis Cluster has received or deleted the keys of a slot. */
+    Optional<String> slotMove() {
+        return Optional.ofNullable(slotMove);
+    }
+
     /** The database that is selected afterwards. */
     int database() {
         return database;
@@ -76,17 +83,15 @@ final class RedisTransaction {
             // PFDEBUG changes only how a HyperLogLog is encoded.
             case "PING", "REPLCONF", "PUBLISH", "SPUBLISH", "SCRIPT", "PFDEBUG" -> {}
             case "FUNCTION" -> addFunction(command);
-            case "CLUSTER", "TRIMSLOTS", "SFLUSH" ->
-                unsupported.add(new Unsupported(
-                        database,
-                        ByteString.EMPTY,
-                        word(command, 0) + " moves or deletes slots of a Redis Cluster; import while no slots move"));
-            case "RESTORE-ASKING" ->
+            case "CLUSTER", "TRIMSLOTS", "SFLUSH" -> slotMove = word(command, 0);
+            case "RESTORE-ASKING" -> {
+                slotMove = word(command, 0);
                 add(
                         database,
                         Element.of("RESTORE")
                                 .and(command.subList(1, command.size()))
                                 .items());
+            }
             case "FLUSHALL" -> {
                 followed.forEach(each -> add(each, command));
                 List.copyOf(commands.keySet()).stream()

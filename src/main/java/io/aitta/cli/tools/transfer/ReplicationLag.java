@@ -3,6 +3,7 @@ package io.aitta.cli.tools.transfer;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Locale;
 import redis.clients.jedis.exceptions.JedisException;
 
@@ -25,7 +26,10 @@ final class ReplicationLag implements AutoCloseable {
     private long reachedNanos = sampledNanos;
     private long writeCounter = -1;
     private long writtenNanos = sampledNanos;
-    private String text;
+    private long behindBytes;
+
+    /** Why the last sample has failed; null if it has not. */
+    private String problem;
 
     ReplicationLag(RedisAddress address) {
         this.address = address;
@@ -39,8 +43,7 @@ final class ReplicationLag implements AutoCloseable {
         }
         sampledNanos = now;
         try {
-            source = source == null ? new RedisSource(address) : source;
-            long offset = source.replication("master_repl_offset");
+            long offset = connection().replication("master_repl_offset");
             long counter = source.writeCounter();
             writtenNanos = counter == writeCounter ? writtenNanos : now;
             writeCounter = counter;
@@ -48,15 +51,10 @@ final class ReplicationLag implements AutoCloseable {
             while (!pending.isEmpty() && pending.peek().offset <= appliedOffset) {
                 reachedNanos = pending.remove().nanos;
             }
-            text = pending.isEmpty()
-                    ? "lag 0"
-                    : String.format(
-                            Locale.ROOT,
-                            "lag %,d bytes, %.1f s",
-                            offset - appliedOffset,
-                            (now - pending.peek().nanos) / 1e9);
+            behindBytes = Math.max(0, offset - appliedOffset);
+            problem = null;
         } catch (IOException | JedisException e) {
-            text = "lag unknown: " + e.getMessage();
+            problem = String.valueOf(e.getMessage());
             close();
         }
     }
@@ -71,15 +69,33 @@ final class ReplicationLag implements AutoCloseable {
         return writtenNanos;
     }
 
-    String text() {
-        return text;
+    /** The sum of the bytes, and the longest time, for a user. */
+    static String describe(List<ReplicationLag> all) {
+        long bytes = 0;
+        long nanos = 0;
+        for (var lag : all) {
+            if (lag.problem != null) {
+                return "lag unknown: " + lag.problem;
+            }
+            bytes += lag.behindBytes;
+            nanos = Math.max(nanos, lag.pending.isEmpty() ? 0 : lag.sampledNanos - lag.pending.peek().nanos);
+        }
+        return bytes == 0 ? "lag 0" : String.format(Locale.ROOT, "lag %,d bytes, %.1f s", bytes, nanos / 1e9);
+    }
+
+    /** The connection for ordinary commands, which is opened when it is needed. */
+    RedisSource connection() throws IOException {
+        source = source == null ? new RedisSource(address) : source;
+        return source;
     }
 
     @Override
     public void close() {
-        if (source != null) {
-            source.close();
+        try (var closed = source) {
             source = null;
+        } catch (JedisException broken) {
+            // Jedis could not send what it had buffered, and has closed the socket anyway.
+            problem = String.valueOf(broken.getMessage());
         }
     }
 }

@@ -5,11 +5,14 @@
  * <pre>
  *   import FILE       FileRows   -&gt; RowWriter
  *   import redis://   RedisRows  -&gt; RowWriter
- *   export            TableRows  -&gt; ExportFile
+ *   export FILE       TableRows  -&gt; ExportFile
+ *   export redis://   PartitionRows -&gt; RedisDatabase
  *   restore           BackupRows -&gt; RestoreTarget    (in the package backup)
  * </pre>
  *
  * <p>{@code RowFormat} defines the file formats. {@link io.aitta.cli.tools.transfer.RedisFollower} is no pump: its writes are
- * not idempotent, so each table stores its own position, in the same operation as the changes.
+ * not idempotent, so each partition stores its own position, in the same operation as the changes. In the other
+ * direction, {@link io.aitta.cli.tools.transfer.RedisExporter} pumps the first copy and then follows the binlogs, and Redis
+ * stores the position.
  */
 package io.aitta.cli.tools.transfer;

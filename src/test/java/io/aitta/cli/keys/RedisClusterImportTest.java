@@ -1,0 +1,217 @@
+package io.aitta.cli.keys;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.Await;
+import io.aitta.SingleNodeFixture;
+import io.aitta.api.redis.RealRedis;
+import io.aitta.api.redis.RespClient;
+import io.aitta.cli.Shell;
+import java.io.IOException;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Follows a real Redis Cluster into a table. */
+@Tag("slow")
+@Timeout(180)
+class RedisClusterImportTest extends SingleNodeFixture {
+    private static final Duration LIMIT = Duration.ofSeconds(60);
+
+    private final Shell shell = new Shell(endpoints());
+    private final RespClient table = new RespClient(aitta.redisAddress());
+    private final List<RealRedis> nodes = new ArrayList<>();
+
+    @TempDir
+    private Path directory;
+
+    @AfterEach
+    void stop() {
+        table.close();
+        nodes.forEach(RealRedis::close);
+    }
+
+    @Test
+    void aClusterUnderLoadIsFollowedIntoAittaAndOnIntoValkeyAndAllThreeAreEqual() throws IOException {
+        startCluster("0 5460", "5461 10922", "10923 16383", "");
+        var primary = nodes.get(1).client();
+        var replica = nodes.get(3).client();
+        assertThat(replica.call("CLUSTER", "REPLICATE", idOf(primary))).isEqualTo("OK");
+        awaitReplica(replica);
+        createTable("7", 2);
+        table.call("SELECT", "7");
+        try (var valkey = RealRedis.Current.VALKEY.start(directory)) {
+            String export = "-t 7 export redis://127.0.0.1:" + valkey.address().getPort();
+            var connections =
+                    nodes.stream().map(node -> new RespClient(node.address())).toList();
+            try (var exporter = new RunningCommand(shell, export + " --follow")) {
+                try (var load = new MixedLoad(command -> callOwner(connections, command))) {
+                    load.awaitMore(2_000);
+                    try (var importer = new RunningCommand(shell, importing("-t 7 --follow"))) {
+                        importer.await("the snapshots are loaded", () -> Files.exists(directory.resolve("progress")));
+                        load.awaitMore(500);
+                    }
+                    try (var importer = new RunningCommand(shell, importing("-t 7 --follow --resume"))) {
+                        awaitChange(importer, "{before-split}");
+                        splitTable("7", 4);
+                        load.awaitMore(500);
+                        assertThat(replica.call("CLUSTER", "FAILOVER")).isEqualTo("OK");
+                        awaitReplica(primary);
+                        load.awaitMore(500);
+                        // Slot 7365 is one of those that have failed over.
+                        awaitChange(importer, "c");
+                    }
+                } finally {
+                    connections.forEach(RespClient::close);
+                }
+                try (var importer = new RunningCommand(shell, importing("-t 7 --follow --resume"))) {
+                    awaitChange(importer, "{c}before-crash");
+                    crash(nodes.remove(3), primary);
+                    awaitChange(importer, "{c}after-crash");
+                }
+                exporter.await("the export has all", () -> valkey.client().call("GET", "{c}after-crash") != null);
+            }
+            assertThat(shell.runLine(importing("-t 7 --finish")).out()).endsWith(" keys and changes\n");
+            assertThat(shell.runLine(export + " --finish").out()).endsWith(" keys and changes\n");
+
+            var expected = contentOfCluster();
+            assertThat(expected).hasSizeGreaterThan(200);
+            assertThat(ExactContent.of(table)).containsExactlyInAnyOrderEntriesOf(expected);
+            assertThat(ExactContent.of(valkey.client())).containsExactlyInAnyOrderEntriesOf(expected);
+        }
+    }
+
+    /** The key b has slot 3300, and the key a has slot 15495. */
+    @Test
+    void aFlushOfOneShardOrASlotThatMovesStopsTheImport() throws IOException {
+        startCluster("0 8000", "8001 16383", "");
+        var first = nodes.get(0).client();
+        var empty = nodes.get(2).client();
+        assertThat(shell.runLine("export redis://127.0.0.1:" + portOf(0)).err()).contains("a node of a Redis Cluster");
+        try (var importer = new RunningCommand(shell, importing("--follow"))) {
+            awaitChange(importer, "a");
+            awaitChange(importer, "b");
+            first.call("FLUSHDB");
+            assertThat(importer.exit().err()).contains("has sent FLUSHDB", "only one shard");
+        }
+        shell.runLine(importing("--detach")).prints("detached default\n");
+        assertThat(table.call("FOLLOW", "STATUS")).isNull();
+        assertThat(shell.runLine(importing("--follow")).err()).contains("is not empty");
+
+        table.call("FLUSHDB");
+        try (var importer = new RunningCommand(shell, importing("--follow"))) {
+            awaitChange(importer, "b");
+            // The import does not follow the third node, so it only sees that the key is deleted.
+            empty.call("CLUSTER", "SETSLOT", "3300", "IMPORTING", idOf(first));
+            first.call("CLUSTER", "SETSLOT", "3300", "MIGRATING", idOf(empty));
+            assertThat(first.call("MIGRATE", "127.0.0.1", "" + portOf(2), "b", "0", "5000"))
+                    .isEqualTo("OK");
+            assertThat(importer.exit().err()).contains("is moving the slot [3300", "cannot follow a resharding");
+        }
+        String owner = idOf(empty);
+        List.of(empty, first).forEach(node -> node.call("CLUSTER", "SETSLOT", "3300", "NODE", owner));
+        assertThat(shell.runLine(importing("--finish --on-error skip")).err())
+                .contains("the shards had the slots [0-8000, 8001-16383]", "cannot follow a resharding");
+    }
+
+    private String importing(String options) {
+        return "import redis://127.0.0.1:" + portOf(0) + " --progress-file " + directory.resolve("progress") + " "
+                + options;
+    }
+
+    /** Writes a key of the cluster, and waits until the table has it. */
+    private void awaitChange(RunningCommand importer, String key) {
+        String value = "" + System.nanoTime();
+        callOwner(nodes.stream().map(RealRedis::client).toList(), "SET", key, value);
+        importer.await(key + " arrives", () -> value.equals(table.call("GET", key)));
+    }
+
+    // ---- the cluster
+
+    /** @param slots the first and the last slot of each node; empty for none */
+    private void startCluster(String... slots) throws IOException {
+        String firstBusPort = null;
+        for (String range : slots) {
+            String busPort;
+            try (var socket = new ServerSocket(0)) {
+                busPort = "" + socket.getLocalPort();
+            }
+            String options = "--cluster-enabled yes --cluster-port " + busPort + " --cluster-config-file " + busPort
+                    + ".conf --dbfilename " + busPort + ".rdb --repl-diskless-sync-delay 0 --repl-backlog-size 32mb"
+                    + " --cluster-allow-replica-migration no";
+            nodes.add(RealRedis.Current.REDIS_8.start(directory, options.split(" ")));
+            var node = nodes.get(nodes.size() - 1).client();
+            node.call("CLUSTER", "SET-CONFIG-EPOCH", "" + nodes.size());
+            if (!range.isEmpty()) {
+                assertThat(node.call(("CLUSTER ADDSLOTSRANGE " + range).split(" ")))
+                        .isEqualTo("OK");
+            }
+            firstBusPort = firstBusPort == null ? busPort : firstBusPort;
+            node.call("CLUSTER", "MEET", "127.0.0.1", "" + portOf(0), firstBusPort);
+        }
+        Await.until("the cluster has formed", LIMIT, () -> nodes.stream()
+                .map(RealRedis::client)
+                .allMatch(node -> node.call("CLUSTER", "INFO").toString().contains("cluster_state:ok")
+                        && node.call("CLUSTER", "NODES")
+                                        .toString()
+                                        .lines()
+                                        .filter(line -> line.contains("master"))
+                                        .count()
+                                == slots.length));
+    }
+
+    private int portOf(int node) {
+        return nodes.get(node).address().getPort();
+    }
+
+    private static String idOf(RespClient node) {
+        return (String) node.call("CLUSTER", "MYID");
+    }
+
+    private static void awaitReplica(RespClient node) {
+        Await.until("the replica is connected", LIMIT, () -> replication(node, "master_link_status")
+                .equals("up"));
+    }
+
+    /** Kills a primary whose replica has all its changes, and promotes that replica. */
+    private static void crash(RealRedis primary, RespClient replica) {
+        try (primary) {
+            // The pause also keeps the primary from expiring keys.
+            primary.client().call("CLIENT", "PAUSE", "60000", "WRITE");
+            Await.until("the replica has caught up", LIMIT, () -> replication(replica, "master_repl_offset")
+                    .equals(replication(primary.client(), "master_repl_offset")));
+        }
+        assertThat(replica.call("CLUSTER", "FAILOVER", "TAKEOVER")).isEqualTo("OK");
+    }
+
+    private static String replication(RespClient node, String field) {
+        var line = Pattern.compile(field + ":(\\w+)").matcher((String) node.call("INFO", "replication"));
+        return line.find() ? line.group(1) : "";
+    }
+
+    private static Object callOwner(List<RespClient> connections, String... command) {
+        var reply = new Object[1];
+        Await.until("a node owns the key", LIMIT, () -> connections.stream().anyMatch(node -> {
+            reply[0] = node.call(command);
+            return !String.valueOf(reply[0]).matches("-(MOVED|CLUSTERDOWN|UNBLOCKED|READONLY) .*");
+        }));
+        return reply[0];
+    }
+
+    private Map<String, Object> contentOfCluster() {
+        var content = new TreeMap<String, Object>();
+        nodes.forEach(node -> content.putAll(ExactContent.of(node.client())));
+        return content;
+    }
+}

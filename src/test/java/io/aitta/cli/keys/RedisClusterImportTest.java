@@ -66,7 +66,7 @@ class RedisClusterImportTest extends SingleNodeFixture {
                         awaitChange(importer, "{before-split}");
                         splitTable("7", 4);
                         load.awaitMore(500);
-                        assertThat(replica.call("CLUSTER", "FAILOVER")).isEqualTo("OK");
+                        failOver(replica);
                         awaitReplica(primary);
                         load.awaitMore(500);
                         // Slot 7365 is one of those that have failed over.
@@ -182,6 +182,15 @@ class RedisClusterImportTest extends SingleNodeFixture {
     private static void awaitReplica(RespClient node) {
         Await.until("the replica is connected", LIMIT, () -> replication(node, "master_link_status")
                 .equals("up"));
+    }
+
+    /** Redis abandons an attempt after 5 s, for example if the other primaries do not know the replica yet. */
+    private static void failOver(RespClient replica) {
+        Await.until("the replica is promoted", LIMIT, () -> {
+            replica.call("CLUSTER", "FAILOVER");
+            return Await.isSo(
+                    Duration.ofSeconds(6), () -> replication(replica, "role").equals("master"));
+        });
     }
 
     /** Kills a primary whose replica has all its changes, and promotes that replica. */

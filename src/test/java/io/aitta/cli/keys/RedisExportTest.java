@@ -133,8 +133,9 @@ class RedisExportTest extends SingleNodeFixture {
         String options = "-t 7 --follow --resume";
         try (var load = new MixedLoad(table::call)) {
             for (int round = 0; round < 6; round++) {
+                boolean isEarly = round < 2;
                 try (var running = new RunningCommand(shell, export(options))) {
-                    load.awaitMore(50 * round * round);
+                    load.awaitMore(20 * round * round);
                     switch (round) {
                         case 3 -> splitTable("7", 4);
                         case 4 -> sharded.flush().await();
@@ -142,7 +143,7 @@ class RedisExportTest extends SingleNodeFixture {
                         default -> sharded.set("round", "" + round).await();
                     }
                     load.awaitMore(200);
-                    running.await("it still runs", () -> true);
+                    running.await("the copy is complete", () -> isEarly || hasCopiedAll(valkey));
                 }
             }
         }

@@ -131,13 +131,17 @@ final class RedisCluster {
         return shards.stream().map(shard -> ownerOf(shard, nodes).epoch).toList();
     }
 
-    private List<Node> checkedNodesOf(RedisSource asked) {
+    private List<Node> checkedNodesOf(RedisSource asked) throws IOException {
         var nodes = nodesOf(asked);
         for (Node node : nodes) {
             if (!node.movingSlots.isEmpty()) {
                 throw new TransferFailure(
                         asked.address() + " is moving the slot " + node.movingSlots.get(0) + SLOTS_MUST_STAY);
             }
+        }
+        if (shardsIn(nodes).size() < shards.size() && shards.containsAll(shardsIn(nodes))) {
+            // In a failover, a node may learn that the old primary has stepped down before it hears of the new one.
+            throw new IOException(asked.address() + " does not know a primary for each shard");
         }
         if (!shardsIn(nodes).equals(shards)) {
             throw new TransferFailure("the shards had the slots " + shards + ", but " + asked.address() + " reports "

@@ -259,8 +259,9 @@ final class Router {
 
     /** An isolated node reports all others as unreachable. Trusting it would keep the client away from the majority. */
     private static boolean isFromMinority(Topology topology) {
-        var counted =
-                topology.getNodesList().stream().filter(node -> !node.getDistant()).toList();
+        var counted = topology.getNodesList().stream()
+                .filter(node -> !node.getDistant())
+                .toList();
         long unreachable = counted.stream().filter(Router::isUnreachable).count();
         return unreachable > 0
                 && unreachable >= counted.stream().filter(Router::isUp).count();

@@ -42,7 +42,8 @@ public final class RedisEdits {
     public static List<RedisEdit> of(List<Event> changes) {
         var edits = new ArrayList<RedisEdit>(changes.size());
         var metadata = ByteString.EMPTY;
-        // Backwards, because of consecutive changes that an operation makes to a collection, only the last has metadata.
+        // Backwards, because of consecutive changes that an operation makes to a collection, only the last has
+        // metadata.
         for (Event change : Lists.reverse(changes)) {
             metadata = change.getValue().isEmpty() ? metadata : change.getValue();
             var edit = new RedisEdits(change.getKey());
@@ -274,7 +275,8 @@ public final class RedisEdits {
             bare.setValue(change.getValue().substring(bytes));
         }
         change.getFieldsList()
-                .forEach(row -> bare.addFields(row.toBuilder().setName(row.getName().substring(bytes))));
+                .forEach(row ->
+                        bare.addFields(row.toBuilder().setName(row.getName().substring(bytes))));
         change.getDeletedRangesList()
                 .forEach(range -> bare.addDeletedRanges(FieldRange.newBuilder()
                         .setFrom(range.getFrom().substring(bytes))

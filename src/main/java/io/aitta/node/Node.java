@@ -533,7 +533,8 @@ final class Node implements AutoCloseable {
     }
 
     /** Opens the gRPC, Redis and HTTP ports. */
-    private Servers openPorts(Security security, RoutingParts parts, ReplicaServices services, RegionFailover failover) {
+    private Servers openPorts(
+            Security security, RoutingParts parts, ReplicaServices services, RegionFailover failover) {
         opened(view.subscribe(topology -> {
             if (topology.epoch().value() > 0) {
                 security.replaceUsers(topology.users());

@@ -211,7 +211,8 @@ final class SampledMeters {
                 .map(LocalReplica::id)
                 .toList();
         sources.agents.reports(sources.self, led, TIMEOUT).thenAccept(reports -> {
-            boolean isSettled = putLag(labelled, reports) == 0 && reports.size() == led.size() && !isExpiryLate && !isLearnerLate;
+            boolean isSettled =
+                    putLag(labelled, reports) == 0 && reports.size() == led.size() && !isExpiryLate && !isLearnerLate;
             settledChanges = isSettled ? changes : -1;
         });
     }

@@ -274,7 +274,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         if (isOfFormerCluster && view.current().node(announcement.node()).isPresent() && mayHaveSurvivors()) {
             // The receiver decides whether it is a survivor. If not, the greeting that follows stops it.
             send(announcement.address(), new Successor(ByteString.copyFrom(TopologyCodec.encode(view.current()))));
-            }
+        }
         if (greeting.request() || isOfFormerCluster) {
             tell(announcement.address(), false, true);
         }

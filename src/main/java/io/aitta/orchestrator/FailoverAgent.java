@@ -130,7 +130,10 @@ public final class FailoverAgent {
             successorId = successor.clusterId();
             // If the lost region returns now, it must get no vote and no acknowledgement from this node.
             replicas.replicas().suspend();
-            LOG.warn("Failover: this node moves from cluster {} to cluster {}", topology.get().clusterId(), successorId);
+            LOG.warn(
+                    "Failover: this node moves from cluster {} to cluster {}",
+                    topology.get().clusterId(),
+                    successorId);
             restart.run();
         }
         return !successorId.isEmpty();

@@ -134,8 +134,7 @@ final class LoadingOrchestrator extends Phase {
         if (own.clusterId().equals(cluster.clusterId())
                 && !own.formerClusterIds().isEmpty()) {
             return writeFirst(new Decision.Changed(
-                    own,
-                    List.of("cluster " + own.clusterId() + " was forced from the data of " + survivors(own))));
+                    own, List.of("cluster " + own.clusterId() + " was forced from the data of " + survivors(own))));
         }
         return cluster.asOf().equals(Epoch.ZERO)
                 ? bootstrap()

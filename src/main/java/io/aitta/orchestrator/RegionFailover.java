@@ -120,7 +120,8 @@ public record RegionFailover(Supplier<Topology> topology, NodeRpcClient calls, S
                         ? begunEarlier(named, known.clusterId())
                         : rejected(
                                 ErrorReason.BAD_OPTION,
-                                "this node belongs to cluster " + known.clusterId() + ", not to the one in cluster_id"));
+                                "this node belongs to cluster " + known.clusterId()
+                                        + ", not to the one in cluster_id"));
     }
 
     private Optional<Outcome> obstacle(FailOverRequest request, Topology known, Set<NodeId> survivors) {
@@ -173,14 +174,14 @@ public record RegionFailover(Supplier<Topology> topology, NodeRpcClient calls, S
                 .findFirst()
                 .map(node -> rejected(
                         ErrorReason.NODE_NOT_UP,
-                        "node " + node + " is running, but has not reported its replicas; it may be replaying its binlogs."
+                        "node " + node
+                                + " is running, but has not reported its replicas; it may be replaying its binlogs."
                                 + " Try again, or stop it to continue without its data"));
     }
 
     private ForcedTopology.Survivors survivors(Topology last, Set<NodeId> survivors, Map<NodeId, Holdings> holdings) {
         var ends = new TreeMap<NodeId, Map<PartitionId, ReplicaEnd>>();
-        survivors.forEach(node ->
-                ends.put(
+        survivors.forEach(node -> ends.put(
                 node,
                 holdings.get(node).replicas().stream()
                         .collect(Collectors.toMap(Held::partition, Held::end, (earlier, later) -> later))));
@@ -221,8 +222,8 @@ public record RegionFailover(Supplier<Topology> topology, NodeRpcClient calls, S
             if (!decided.equals(successor.clusterId())) {
                 return CompletableFuture.<Outcome>completedFuture(
                         decided.isEmpty()
-                                ? new Outcome.Unknown("node " + first + " has not confirmed the new cluster. Let it run,"
-                                        + " and repeat the request")
+                                ? new Outcome.Unknown("node " + first
+                                        + " has not confirmed the new cluster. Let it run," + " and repeat the request")
                                 : begunEarlier(report.getFormerClusterId(), decided));
             }
             FailOverResponse response = report.toBuilder().setClusterId(decided).build();

@@ -396,7 +396,8 @@ final class PrimaryRole {
         advanceCommit(ready, now);
         replicateTo(peer, List.of(), ready.early(), ready, now);
         if (peer.mode != Progress.Mode.SNAPSHOT && !peer.reading) {
-            boolean waiting = log.lastIndex().isAfter(peer.match) || raft.commit().isAfter(peer.commitKnown);
+            boolean waiting =
+                    log.lastIndex().isAfter(peer.match) || raft.commit().isAfter(peer.commitKnown);
             peer.retryAt = waiting ? now + peer.responseTimeout(config.retransmitNanos()) : NEVER;
         }
         if (peer.needsCommitIndex(raft.commit())) {

@@ -31,7 +31,8 @@ class SettingsTest {
                         7400, 4096, Duration.ofSeconds(10), Duration.ofSeconds(60), Duration.ofMinutes(2), 65 << 20));
         assertThat(settings.http().port()).isEqualTo(7402);
         assertThat(settings.sentinel()).as("an upgraded node opens no new port").isEqualTo(SentinelSettings.OFF);
-        assertThat(settings.redis()).isEqualTo(new RedisSettings(true, 7403, 10_000, OptionalInt.empty(), false, false));
+        assertThat(settings.redis())
+                .isEqualTo(new RedisSettings(true, 7403, 10_000, OptionalInt.empty(), false, false));
         assertThat(settings.limits())
                 .isEqualTo(new LimitSettings(1024, 16 << 20, 10_000, 64 << 20, 4096, 0, 16_384, 16_384, 1024));
     }

@@ -99,7 +99,8 @@ class ContinuousBackupTrialIT {
 
         var findings = json(cluster, "backup search " + LOCATION).get("findings");
         assertThat(findings.findValuesAsText("kind")).containsExactly("flush");
-        var second = Instant.parse(findings.get(0).get("restore_until").asText()).truncatedTo(ChronoUnit.SECONDS);
+        var second =
+                Instant.parse(findings.get(0).get("restore_until").asText()).truncatedTo(ChronoUnit.SECONDS);
         restoresExactly(cluster, "before-flush", second.toEpochMilli());
         restoresExactly(cluster, "in-outage", inOutage);
         // The restored tables have gone into the log too.

@@ -55,9 +55,10 @@ class RegionsIT {
             west.forEach(NodeProcess::kill);
             assertThat(follower.call("GET", "kept")).as("a read within east").isEqualTo("before");
         }
-        Await.until("east has noticed the loss", LIMIT, () -> shell.runLine("region failover east --dry-run")
-                        .status()
-                == 0);
+        Await.until(
+                "east has noticed the loss",
+                LIMIT,
+                () -> shell.runLine("region failover east --dry-run").status() == 0);
         String report = succeed(shell, "region failover east --yes-i-accept-loss");
         stage.say("%s", report);
         assertThat(report).contains("surviving nodes: n1, n2", "any write after 2", "region east accepts writes");

@@ -33,7 +33,9 @@ record RegionChecks(CheckRules.ClusterState cluster) {
         for (TableInfo table : placedTables()) {
             count(table, partition -> awaitsTransfer(partition, up))
                     .ifPresent(some -> findings.add(about(
-                            CHECK_VERDICT_HEALTHY, table, "the primaries of " + some + " have yet to move to their zones")));
+                            CHECK_VERDICT_HEALTHY,
+                            table,
+                            "the primaries of " + some + " have yet to move to their zones")));
         }
         return findings;
     }
@@ -79,7 +81,10 @@ record RegionChecks(CheckRules.ClusterState cluster) {
                     "the writes of " + withoutMajority.get() + " wait for voters outside " + zones + remedy));
             return;
         }
-        count(table, partition -> votersIn(partition, table::isVoterZone) < partition.voters().size())
+        count(
+                        table,
+                        partition -> votersIn(partition, table::isVoterZone)
+                                < partition.voters().size())
                 .ifPresent(some -> findings.add(about(
                         CHECK_VERDICT_HEALTHY,
                         table,
@@ -102,14 +107,20 @@ record RegionChecks(CheckRules.ClusterState cluster) {
 
     /** A voter in a zone of learners serves as well as one of them. */
     private void learners(TableInfo table, List<CheckFinding.Builder> findings) {
-        table.learners().keySet().forEach(zone -> count(table, partition -> partition.replicas().stream()
-                        .noneMatch(replica ->
-                                Zones.covers(zone, cluster.topology().zoneOf(replica.node()))))
-                .ifPresent(some -> findings.add(about(
-                        CHECK_VERDICT_DEGRADED,
-                        table,
-                        zone + " has no replica of " + some + ", so it could not take them over. Unless learners are"
-                                + " being added, start a node there, or remove the learners with 'aitta region place'"))));
+        table.learners()
+                .keySet()
+                .forEach(
+                        zone -> count(table, partition -> partition.replicas().stream()
+                                        .noneMatch(replica -> Zones.covers(
+                                                zone, cluster.topology().zoneOf(replica.node()))))
+                                .ifPresent(
+                                        some -> findings.add(
+                                                about(
+                                                        CHECK_VERDICT_DEGRADED,
+                                                        table,
+                                                        zone + " has no replica of " + some
+                                                                + ", so it could not take them over. Unless learners are"
+                                                                + " being added, start a node there, or remove the learners with 'aitta region place'"))));
     }
 
     /** Such as "3 partitions"; empty if none meets the condition. */

@@ -148,8 +148,9 @@ final class BackupCommand extends CommandGroup {
         @Option(
                 names = "--retention",
                 paramLabel = "TIME",
-                description = "With --follow: for how long each point in time stays restorable, such as 7d; at least 1h. "
-                        + "Older backups and changes are deleted (default: delete none).")
+                description =
+                        "With --follow: for how long each point in time stays restorable, such as 7d; at least 1h. "
+                                + "Older backups and changes are deleted (default: delete none).")
         private Duration retention;
 
         @Mixin
@@ -178,8 +179,9 @@ final class BackupCommand extends CommandGroup {
                         "--interval and --retention go with --follow; without it, --keep deletes old backups");
             }
             if (follow && (keep != null || full || resume || trustsBases)) {
-                throw CommandException.badInput("--follow decides by itself when to make a full backup and when to resume"
-                        + " one, so leave out --full, --resume and --no-verify-base; use --retention instead of --keep");
+                throw CommandException.badInput(
+                        "--follow decides by itself when to make a full backup and when to resume"
+                                + " one, so leave out --full, --resume and --no-verify-base; use --retention instead of --keep");
             }
             if (interval != null && (interval.compareTo(MIN_INTERVAL) < 0 || interval.compareTo(MAX_INTERVAL) > 0)) {
                 throw CommandException.badInput("--interval is 100ms to 1m, not " + Durations.format(interval));

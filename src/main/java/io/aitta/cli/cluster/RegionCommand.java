@@ -163,7 +163,11 @@ final class RegionCommand extends CommandGroup {
             })
     @JsonResponse(ChangeResponse.class)
     static final class PlaceCommand extends AdminCliCommand {
-        @Option(names = "--voters", paramLabel = "ZONE", split = ",", description = "The zones or regions of the voters.")
+        @Option(
+                names = "--voters",
+                paramLabel = "ZONE",
+                split = ",",
+                description = "The zones or regions of the voters.")
         private List<String> voters = List.of();
 
         @Option(names = "--anywhere", description = "Instead of --voters: voters and primaries may be in any zone.")
@@ -180,8 +184,9 @@ final class RegionCommand extends CommandGroup {
                 names = "--learners",
                 paramLabel = "ZONE=N",
                 split = ",",
-                description = "The number of learners of each partition in a zone or region, 0 to 7. Zones that are not "
-                        + "named keep theirs.")
+                description =
+                        "The number of learners of each partition in a zone or region, 0 to 7. Zones that are not "
+                                + "named keep theirs.")
         private List<String> learners = List.of();
 
         @Mixin
@@ -200,8 +205,9 @@ final class RegionCommand extends CommandGroup {
                     .setAnywhere(anywhere);
             for (String zoneAndCount : learners) {
                 if (!zoneAndCount.matches("[^=]+=[0-7]")) {
-                    throw CommandException.badInput("--learners takes a zone and a number from 0 to 7, such as west=1, not "
-                            + Text.quote(zoneAndCount));
+                    throw CommandException.badInput(
+                            "--learners takes a zone and a number from 0 to 7, such as west=1, not "
+                                    + Text.quote(zoneAndCount));
                 }
                 String[] parts = zoneAndCount.split("=");
                 request.putLearners(parts[0], Integer.parseInt(parts[1]));

@@ -198,7 +198,8 @@ final class ExportCommand extends CliCommand {
             if (mode != Mode.COPY) {
                 progress.enable();
             }
-            var exporter = new RedisExporter(client(), settings().table(), settings().timeout(), address, this);
+            var exporter =
+                    new RedisExporter(client(), settings().table(), settings().timeout(), address, this);
             try (var interrupts = InterruptHandler.onCtrlC(exporter::stop)) {
                 return report(exporter.run(mode, transfer.resume()), mode);
             } catch (TransferFailure e) {

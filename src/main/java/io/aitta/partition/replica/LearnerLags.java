@@ -36,7 +36,8 @@ final class LearnerLags {
      * @param learners none unless the replica is primary
      * @param matchOf the index that a learner has acknowledged; empty if that is not known now
      */
-    synchronized void update(long commitIndex, List<NodeId> learners, Function<NodeId, OptionalLong> matchOf, long now) {
+    synchronized void update(
+            long commitIndex, List<NodeId> learners, Function<NodeId, OptionalLong> matchOf, long now) {
         if (learners.isEmpty() && acknowledged.isEmpty()) {
             return;
         }

@@ -378,7 +378,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     // ---- starting and stopping the log -------------------------------------------------------------------------
 
     private void startLog() {
-        inFlight = new InFlightWrites(replicaContext.replicas().clock()::nanos, replicaContext.metrics(), local.pipelining);
+        inFlight = new InFlightWrites(
+                replicaContext.replicas().clock()::nanos, replicaContext.metrics(), local.pipelining);
         requests.onLogStarted();
         var log = getContext()
                 .spawnAnonymous(

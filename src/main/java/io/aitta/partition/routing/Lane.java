@@ -1,8 +1,8 @@
 package io.aitta.partition.routing;
 
-import io.aitta.common.Pipelining;
 import com.google.common.collect.Lists;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Pipelining;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.TimeLimit;

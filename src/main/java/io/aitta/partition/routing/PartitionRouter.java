@@ -425,7 +425,8 @@ public final class PartitionRouter implements PartitionAccess {
         if (local != null && local.isAboutToReach(level) && isWorking(self)) {
             return Optional.of(self);
         }
-        return ReadLevel.EVENTUAL.equals(level) ? firstOther(placements.nearestHoldersOf(partition, self)).or(() -> route(partition))
+        return ReadLevel.EVENTUAL.equals(level)
+                ? firstOther(placements.nearestHoldersOf(partition, self)).or(() -> route(partition))
                 : route(partition);
     }
 

@@ -52,7 +52,8 @@ final class FileReadTimer {
     void stop() {
         if (counters != null) {
             engine.db().setPerfLevel(levelAtStart);
-            engine.latency().record(counters.getBlockReadTime() - nanosAtStart, counters.getBlockReadCount() - blocksAtStart);
+            engine.latency()
+                    .record(counters.getBlockReadTime() - nanosAtStart, counters.getBlockReadCount() - blocksAtStart);
             counters = null;
         }
     }

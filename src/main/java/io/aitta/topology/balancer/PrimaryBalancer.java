@@ -119,7 +119,8 @@ final class PrimaryBalancer {
         double[] own = ownShares(places);
         double[] claims = new double[nodes.count()];
         for (int partition = 0; partition < places.length; partition++) {
-            open[partition] = places[partition][0] != movable.get(partition).voters().get(0);
+            open[partition] =
+                    places[partition][0] != movable.get(partition).voters().get(0);
             claims[places[partition][0]] += open[partition] ? 0 : 1;
         }
         for (int node = 0; node < claims.length; node++) {

@@ -264,7 +264,8 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 continue;
             }
             boolean needless = holding.isNeedless(learner) || nodes.hasLostDisk(learner);
-            Optional<Integer> to = needless ? Optional.empty() : nodeForLearner(holding, target, holding.learnerGroupOf(learner));
+            Optional<Integer> to =
+                    needless ? Optional.empty() : nodeForLearner(holding, target, holding.learnerGroupOf(learner));
             if (to.isPresent()) {
                 return Optional.of(replaceLearner(holding, learner, to.get(), MOVE_CAUSE_REPAIR));
             }

@@ -81,7 +81,8 @@ public final class MoveSteps {
     public static boolean canBeCancelled(Move move, PartitionReport report) {
         boolean isPrimary = move.to().filter(report.primary()::equals).isPresent();
         Membership members = report.membership();
-        boolean isOut = move.from().filter(from -> !hasFormerRole(from, move, members)).isPresent();
+        boolean isOut =
+                move.from().filter(from -> !hasFormerRole(from, move, members)).isPresent();
         boolean isIn = move.to()
                 .map(to -> members.isVoter(to) || move.role() == ReplicaInfo.Role.LEARNER && members.contains(to))
                 .orElse(true);

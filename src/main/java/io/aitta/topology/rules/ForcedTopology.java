@@ -79,8 +79,8 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
      * @throws IllegalArgumentException if the survivors' replicas contradict their topology
      */
     public static ForcedTopology inRegion(String region, Survivors survivors, String clusterId, long nowMillis) {
-        Topology moved =
-                RegionRules.failedOver(survivors.last(), region, survivors.ends().keySet());
+        Topology moved = RegionRules.failedOver(
+                survivors.last(), region, survivors.ends().keySet());
         return of(new Survivors(moved, survivors.ends(), survivors.contacts()), clusterId, nowMillis);
     }
 
@@ -197,7 +197,11 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
      * partition that has a split to complete or to repeat cannot move.
      */
     private static void promoteSecondReplicas(
-            Topology last, TopologyBuilder next, Map<PartitionId, Source> sources, Survivors survivors, long nowMillis) {
+            Topology last,
+            TopologyBuilder next,
+            Map<PartitionId, Source> sources,
+            Survivors survivors,
+            long nowMillis) {
         var splitting = new HashSet<>(last.splitting().keySet());
         sources.forEach((id, source) -> {
             if (!source.partition().equals(id)) {

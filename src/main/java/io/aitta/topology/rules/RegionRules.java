@@ -256,7 +256,8 @@ public final class RegionRules {
     public static Optional<Rejection> obstacleToFailover(
             Topology topology, String region, Set<NodeId> survivors, Set<NodeId> connected) {
         return rejectionOf(() -> {
-            List<NodeId> voters = Validation.partition(topology, PartitionId.META).voters();
+            List<NodeId> voters =
+                    Validation.partition(topology, PartitionId.META).voters();
             Validation.rejectIf(
                     MoveRules.isMajority(voters, connected),
                     ErrorReason.RECOVERY_NOT_NEEDED,

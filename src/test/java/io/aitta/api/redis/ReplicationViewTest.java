@@ -38,7 +38,8 @@ class ReplicationViewTest {
                 .filter(node -> !node.getId().startsWith("e"))
                 .forEach(node -> node.setState(NodeState.NODE_STATE_UNREACHABLE));
         assertThat(new RoutingTable(topology.build()).isCutOff()).isTrue();
-        topology.getNodesBuilderList().forEach(node -> node.setDistant(!node.getId().startsWith("e")));
+        topology.getNodesBuilderList()
+                .forEach(node -> node.setDistant(!node.getId().startsWith("e")));
         assertThat(new RoutingTable(topology.build()).isCutOff()).isFalse();
     }
 

@@ -30,7 +30,8 @@ final class ExactContent {
             case "set" -> new TreeSet<>(strings(side.call("SMEMBERS", key)));
             case "zset" ->
                 Lists.partition(strings(side.call("ZRANGE", key, "0", "-1", "WITHSCORES")), 2).stream()
-                        .map(member -> member.get(0) + " " + Double.parseDouble(member.get(1).replace("inf", "Infinity")))
+                        .map(member -> member.get(0) + " "
+                                + Double.parseDouble(member.get(1).replace("inf", "Infinity")))
                         .toList();
             case "hash" -> hash(side, key);
             case "stream" -> stream(side, key);

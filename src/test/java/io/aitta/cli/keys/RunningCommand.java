@@ -24,7 +24,8 @@ final class RunningCommand implements AutoCloseable {
     void await(String what, BooleanSupplier condition) {
         Await.until(what, LIMIT, () -> {
             if (result.isDone()) {
-                throw new AssertionError("'" + line + "' has exited: " + result.join().err());
+                throw new AssertionError(
+                        "'" + line + "' has exited: " + result.join().err());
             }
             return condition.getAsBoolean();
         });

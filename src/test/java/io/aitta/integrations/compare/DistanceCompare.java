@@ -116,7 +116,8 @@ final class DistanceCompare implements Callable<Integer> {
                 servers.requireAlive();
                 return stores.stream().anyMatch(DistanceCompare::isLeader);
             });
-            var leader = stores.stream().filter(DistanceCompare::isLeader).findAny().orElseThrow();
+            var leader =
+                    stores.stream().filter(DistanceCompare::isLeader).findAny().orElseThrow();
             stores.remove(leader);
             String name = "etcd " + Deployment.version("etcd");
             measure(name + ", leader", leader);

@@ -197,7 +197,8 @@ final class RegionsTrial implements Callable<Integer> {
             cluster.start(WEST_NODES);
             cluster.aitta("wait-healthy", "--timeout=2m");
         });
-        long snapshots = (long) cluster.metric("aitta_snapshots_installed_total").sum();
+        long snapshots =
+                (long) cluster.metric("aitta_snapshots_installed_total").sum();
         return usage + "; " + snapshots + " snapshots";
     }
 

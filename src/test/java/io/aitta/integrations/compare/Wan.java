@@ -61,7 +61,11 @@ final class Wan implements AutoCloseable {
 
     /** From now on, no packet passes between this site and the others. */
     void disconnect(int site) throws IOException, InterruptedException {
-        if (command(site, "ip", "link", "set", "wan", "down").inheritIO().start().waitFor() != 0) {
+        if (command(site, "ip", "link", "set", "wan", "down")
+                        .inheritIO()
+                        .start()
+                        .waitFor()
+                != 0) {
             throw new IllegalStateException("site " + site + " cannot be disconnected");
         }
     }

@@ -210,8 +210,10 @@ final class LanePrimary {
         return attempt.stamp() != null
                 && !isRejectedAsWhole(batch)
                 && switch (world.planted) {
-                    case CUT_BATCH_COUNTS_AS_COMPLETE -> batch.outcomes.size() < attempt.operations().size();
-                    case DEFERRED_BATCH_COUNTS_AS_COMPLETE -> batch.outcomes.stream().anyMatch(Deferral::isDeferred);
+                    case CUT_BATCH_COUNTS_AS_COMPLETE ->
+                        batch.outcomes.size() < attempt.operations().size();
+                    case DEFERRED_BATCH_COUNTS_AS_COMPLETE ->
+                        batch.outcomes.stream().anyMatch(Deferral::isDeferred);
                     case MISROUTED_BATCH_COUNTS_AS_COMPLETE ->
                         batch.outcomes.stream().anyMatch(outcome -> new WriteReply.Done(outcome, 0).isMisrouted());
                     default -> false;

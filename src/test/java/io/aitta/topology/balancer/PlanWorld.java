@@ -256,7 +256,9 @@ final class PlanWorld {
                     : after.without(move.from().get());
         }
         if (move.to().isPresent()) {
-            after = after.withOrder(move.to().get(), move.promotes() ? Math.min(place, after.voters().size() - 1) : place);
+            after = after.withOrder(
+                    move.to().get(),
+                    move.promotes() ? Math.min(place, after.voters().size() - 1) : place);
         }
         checkStep(move, before, after);
         replace(after);

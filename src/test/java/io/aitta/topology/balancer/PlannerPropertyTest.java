@@ -60,7 +60,8 @@ class PlannerPropertyTest {
                 if (partition.voters().stream().allMatch(world::isUp)
                         && !partition.voters().stream().allMatch(isInside)) {
                     assertThat(partition.voters())
-                            .containsAll(world.mayGet().stream().filter(isInside).toList());
+                            .containsAll(
+                                    world.mayGet().stream().filter(isInside).toList());
                 }
             }
         } catch (AssertionError | RuntimeException failed) {

@@ -33,7 +33,9 @@ class RegionPlanningTest {
     @Test
     void primariesAreBalancedWithinTheirZones() {
         world.table("t", 3, "e1 e2 e3", "e1 e2 e3", "e1 e2 e3", "e1 e2 e3");
-        world.zones("t", List.of("east"), List.of("east.b", "east.c")).balance("t").settle();
+        world.zones("t", List.of("east"), List.of("east.b", "east.c"))
+                .balance("t")
+                .settle();
 
         Topology topology = world.topology();
         assertThat(topology.partitions())

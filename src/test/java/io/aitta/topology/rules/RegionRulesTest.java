@@ -86,16 +86,17 @@ class RegionRulesTest {
         assertThat(cluster.rejected(byAdmin(moveToRegion("west"), cluster.upBut("w2")))
                         .reason())
                 .isEqualTo(NOT_ENOUGH_NODES);
-        var fourZones = place("east", Map.of()).toBuilder().addVoterZones("west").addPrimaryZones("west");
+        var fourZones =
+                place("east", Map.of()).toBuilder().addVoterZones("west").addPrimaryZones("west");
         assertThat(cluster.rejected(fourZones.build()).message()).contains("might have no voter there");
     }
 
     @Test
     void commandsThatThePlannerWouldUndoAreRejected() {
-        var toWest =
-                AdminRequests.moveReplica("t", 0, Optional.of(E1), Optional.of(W1), false, OptionalLong.empty());
+        var toWest = AdminRequests.moveReplica("t", 0, Optional.of(E1), Optional.of(W1), false, OptionalLong.empty());
         assertThat(cluster.rejected(toWest).reason()).isEqualTo(BAD_ZONE);
-        cluster.accept(place("east", Map.of()).toBuilder().addPrimaryZones("east.b").build());
+        cluster.accept(
+                place("east", Map.of()).toBuilder().addPrimaryZones("east.b").build());
         assertThat(cluster.rejected(AdminRequests.preferPrimary("t", 0, E1)).message())
                 .contains("such as e2");
     }
@@ -108,8 +109,8 @@ class RegionRulesTest {
                         AdminRules.invalidField(old, place("east", Map.of())),
                         AdminRules.invalidField(old, moveToRegion("west")),
                         RegionRules.invalidField(old, failover.build())))
-                .allSatisfy(rejection -> assertThat(rejection.map(Rejection::reason))
-                        .contains(ErrorReason.UPGRADE_NOT_FINALIZED));
+                .allSatisfy(rejection ->
+                        assertThat(rejection.map(Rejection::reason)).contains(ErrorReason.UPGRADE_NOT_FINALIZED));
     }
 
     // ---- moving -------------------------------------------------------------------------------------------------
@@ -215,7 +216,9 @@ class RegionRulesTest {
 
         assertThat(topology.partition(t(2)).orElseThrow().slots()).isEqualTo(Halving.upperHalf(slots));
         assertThat(topology.partitionsOn(W2)).extracting(PartitionInfo::id).containsExactly(t(0), t(2));
-        assertThat(topology.moves().inProgress()).as("a partition that splits cannot move").isEmpty();
+        assertThat(topology.moves().inProgress())
+                .as("a partition that splits cannot move")
+                .isEmpty();
     }
 
     @Test
@@ -240,7 +243,9 @@ class RegionRulesTest {
 
     private Topology withLearners() {
         return cluster.topology().toBuilder()
-                .update(t(0), partition -> partition.with(ReplicaInfo.learner(W1)).with(ReplicaInfo.learner(W2)))
+                .update(
+                        t(0),
+                        partition -> partition.with(ReplicaInfo.learner(W1)).with(ReplicaInfo.learner(W2)))
                 .build();
     }
 

@@ -339,7 +339,8 @@ final class ChangeShipper implements AutoCloseable {
             Header newest = progress.newest();
             return !newest.streams().isEmpty()
                     || !newest.behind().equals(behind)
-                    || Math.abs(now - newest.readMillis()) >= tuning.idleInterval().toMillis();
+                    || Math.abs(now - newest.readMillis())
+                            >= tuning.idleInterval().toMillis();
         }
 
         private LogBatch batch(Optional<Gap> gap, ClusterData offered) throws IOException {

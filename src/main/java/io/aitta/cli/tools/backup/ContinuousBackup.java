@@ -224,7 +224,8 @@ public final class ContinuousBackup implements AutoCloseable {
     /** The token is read at the start, so only a restart picks up a new one. */
     private static boolean isPermanent(Exception failure) {
         return failure instanceof BackupException.Mismatch
-                || failure instanceof AittaException.Rejected rejected && rejected.reason() == ErrorReason.UNKNOWN_TOKEN;
+                || failure instanceof AittaException.Rejected rejected
+                        && rejected.reason() == ErrorReason.UNKNOWN_TOKEN;
     }
 
     private static String describe(Exception failure) {
@@ -256,8 +257,7 @@ public final class ContinuousBackup implements AutoCloseable {
         Header newest = shipper.progress().newest();
         if (mergedBefore != newest.group()) {
             intactSinceMillis = log.merge(
-                    newest,
-                    corrupt -> listener.note(corrupt.getMessage() + "; later times need a later full backup"));
+                    newest, corrupt -> listener.note(corrupt.getMessage() + "; later times need a later full backup"));
             mergedBefore = newest.group();
         }
         return false;
@@ -292,7 +292,8 @@ public final class ContinuousBackup implements AutoCloseable {
         var full = backupsOf(catalog).stream().filter(Manifest::holdsAllData).reduce((older, newer) -> newer);
         if (full.isEmpty()) {
             base = null;
-        } else if (base == null || !base.manifest().directory().equals(full.get().directory())) {
+        } else if (base == null
+                || !base.manifest().directory().equals(full.get().directory())) {
             base = new Base(full.get(), logBytesAt(full.get().startedMillis(), newest));
         }
     }
@@ -433,9 +434,7 @@ public final class ContinuousBackup implements AutoCloseable {
     private void record() {
         Base last = base;
         long until = shipper.progress().newest().completeUntil(options.scope());
-        if (!options.scope().tablesOnly()
-                && last != null
-                && last.manifest().startedMillis() >= completeSinceMillis()) {
+        if (!options.scope().tablesOnly() && last != null && last.manifest().startedMillis() >= completeSinceMillis()) {
             listener.record(RecordBackupRequest.newBuilder()
                     .setLocation(repository.location())
                     .setNumber(last.manifest().number())

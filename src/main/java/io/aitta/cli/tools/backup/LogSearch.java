@@ -115,7 +115,10 @@ public final class LogSearch {
         var log = repository.log();
         var head = log.head(log.list()).orElse(null);
         if (head == null
-                || !query.scope().table().map(head.checkpoint().scope()::includes).orElse(true)) {
+                || !query.scope()
+                        .table()
+                        .map(head.checkpoint().scope()::includes)
+                        .orElse(true)) {
             return Optional.empty();
         }
         toMillis = query.toMillis().orElse(Long.MAX_VALUE);
@@ -173,9 +176,8 @@ public final class LogSearch {
     }
 
     private void findDroppedTables(List<LoggedTable> next) {
-        var epochs = next.stream()
-                .collect(Collectors.toMap(
-                        LoggedTable::name, table -> table.definition().epoch()));
+        var epochs = next.stream().collect(Collectors.toMap(LoggedTable::name, table -> table.definition()
+                .epoch()));
         for (LoggedTable table : tables) {
             long millis = previous.completeUntil(table.name()) + 1;
             boolean isDropped =

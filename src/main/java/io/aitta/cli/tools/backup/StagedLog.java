@@ -120,8 +120,7 @@ final class StagedLog implements Closeable {
             }
             return inBackup.get().files().stream().allMatch(file -> {
                 Position start = positions.get(file.partition());
-                return start == null
-                        || start.index() <= file.index() && !isOfEarlierHistory(file.term(), start.term());
+                return start == null || start.index() <= file.index() && !isOfEarlierHistory(file.term(), start.term());
             });
         }
 
@@ -322,7 +321,9 @@ final class StagedLog implements Closeable {
 
     /** The time before which all writes to the {@link #tables} are restored. */
     long completeUntil() {
-        return selected.values().stream().mapToLong(table -> table.completeUntil).reduce(untilMillis, Math::min);
+        return selected.values().stream()
+                .mapToLong(table -> table.completeUntil)
+                .reduce(untilMillis, Math::min);
     }
 
     private Path newFile() {

@@ -103,7 +103,8 @@ final class FollowedTable {
     private void forEachPartition(SlotRange range, Consumer<Integer> action) {
         for (int slot = range.first(); slot <= range.last(); ) {
             action.accept(slot);
-            var slots = new SlotRange(slot, (int) follow(slot, "SLOTS").getElements(1).getInteger());
+            var slots = new SlotRange(
+                    slot, (int) follow(slot, "SLOTS").getElements(1).getInteger());
             var parent = partitions.floorEntry(slot).getValue();
             if (!parent.slots.contains(slots)) {
                 // Partitions are never merged, so this is another table with the same name.

@@ -19,8 +19,9 @@ import redis.clients.jedis.exceptions.JedisException;
  */
 final class RedisCluster {
     /** Says what to do about slots that move. */
-    static final String SLOTS_MUST_STAY = "; the import cannot follow a resharding. Wait until it is complete, flush the"
-            + " tables and start again without --resume";
+    static final String SLOTS_MUST_STAY =
+            "; the import cannot follow a resharding. Wait until it is complete, flush the"
+                    + " tables and start again without --resume";
 
     /**
      * A line of CLUSTER NODES.
@@ -30,7 +31,12 @@ final class RedisCluster {
      * @param movingSlots those that it migrates or imports, in Redis's notation. Only a node's own line has them
      */
     private record Node(
-            RedisAddress address, boolean isSelf, boolean hasFailed, String slots, long epoch, List<String> movingSlots) {
+            RedisAddress address,
+            boolean isSelf,
+            boolean hasFailed,
+            String slots,
+            long epoch,
+            List<String> movingSlots) {
         static Node parse(String line, RedisAddress asked) {
             var words = List.of(line.split(" "));
             var flags = Set.of(words.get(2).split(","));
@@ -50,7 +56,8 @@ final class RedisCluster {
             String[] parts = text.split(",");
             String endpoint = parts[0].split("@")[0];
             int colon = endpoint.lastIndexOf(':');
-            String host = asked.tls() && parts.length > 1 && !parts[1].isEmpty() ? parts[1] : endpoint.substring(0, colon);
+            String host =
+                    asked.tls() && parts.length > 1 && !parts[1].isEmpty() ? parts[1] : endpoint.substring(0, colon);
             return asked.at(host.isEmpty() ? asked.host() : host, Integer.parseInt(endpoint.substring(colon + 1)));
         }
     }

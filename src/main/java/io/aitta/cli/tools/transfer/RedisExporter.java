@@ -275,8 +275,8 @@ public final class RedisExporter {
         int partition = partitions().stream()
                 .filter(one -> one.getFirstSlot() == state.nextSlot())
                 .findAny()
-                .orElseThrow(() ->
-                        new Unavailable(ErrorReason.WRONG_PARTITION, "the topology does not show a split yet"))
+                .orElseThrow(
+                        () -> new Unavailable(ErrorReason.WRONG_PARTITION, "the topology does not show a split yet"))
                 .getPartition();
         BackupEnd end;
         try (var stream = client.readPartition(request(partition).build())) {
@@ -505,7 +505,8 @@ public final class RedisExporter {
     private BackupBegin beginOf(PartitionStream stream) {
         var begin = next(stream).getBegin();
         if (begin.getTableEpoch() != state.tableEpoch()) {
-            throw new TransferFailure("table '" + table + "' was dropped and created again" + RedisDatabase.START_AGAIN);
+            throw new TransferFailure(
+                    "table '" + table + "' was dropped and created again" + RedisDatabase.START_AGAIN);
         }
         return begin;
     }

@@ -139,8 +139,10 @@ public final class RedisFollower {
     public ImportResult finish() throws IOException {
         return run(
                 sidecar.read()
-                        .orElseThrow(() -> new TransferFailure("there is no '" + sidecar.file()
-                                + "'; run --finish where --follow has loaded its snapshot, or give its --progress-file")),
+                        .orElseThrow(
+                                () -> new TransferFailure(
+                                        "there is no '" + sidecar.file()
+                                                + "'; run --finish where --follow has loaded its snapshot, or give its --progress-file")),
                 true);
     }
 
@@ -215,7 +217,8 @@ public final class RedisFollower {
         isCluster = all.get(0).slots() != null;
         var cluster = isCluster
                 ? new RedisCluster(
-                        address, all.stream().map(FollowedPrimary.Progress::slots).toList())
+                        address,
+                        all.stream().map(FollowedPrimary.Progress::slots).toList())
                 : null;
         all.forEach(progress -> primaries.add(new FollowedPrimary(primaries.size(), progress, address, cluster)));
     }
@@ -250,8 +253,8 @@ public final class RedisFollower {
             shards = seed.isClusterNode() ? RedisCluster.shardsOf(seed) : Collections.singletonList(null);
         }
         if (shards.isEmpty() || shards.size() > Follower.MAX_SOURCES) {
-            throw new TransferFailure("the Redis Cluster has " + shards.size() + " primaries with slots; an import needs"
-                    + " 1 to " + Follower.MAX_SOURCES);
+            throw new TransferFailure("the Redis Cluster has " + shards.size()
+                    + " primaries with slots; an import needs" + " 1 to " + Follower.MAX_SOURCES);
         }
         addPrimaries(shards.stream().map(FollowedPrimary.Progress::start).toList());
         long totalKeys = 0;
@@ -274,8 +277,9 @@ public final class RedisFollower {
             databases.keySet().forEach(this::table);
             long backlog = source.replication("repl_backlog_size");
             if (backlog < SMALL_BACKLOG_BYTES) {
-                target.warn((isCluster ? primary.address() : "Redis") + " keeps only " + backlog + " bytes of changes,"
-                        + " so an interrupted import may not be resumable; consider 'CONFIG SET repl-backlog-size 256mb'");
+                target.warn(
+                        (isCluster ? primary.address() : "Redis") + " keeps only " + backlog + " bytes of changes,"
+                                + " so an interrupted import may not be resumable; consider 'CONFIG SET repl-backlog-size 256mb'");
             }
             return databases.values().stream().mapToLong(Long::longValue).sum();
         }
@@ -306,7 +310,8 @@ public final class RedisFollower {
                 primary.read = new Position(link.offset(), database, primary.read.changes());
                 primary.sent = primary.applied = primary.read;
             } catch (IllegalArgumentException e) {
-                throw new TransferFailure("the snapshot of " + primary.address() + " cannot be read: " + e.getMessage());
+                throw new TransferFailure(
+                        "the snapshot of " + primary.address() + " cannot be read: " + e.getMessage());
             } catch (EOFException e) {
                 throw new TransferFailure(primary.address()
                         + " has closed the connection before its snapshot was complete, and its log says why. It may lack"
@@ -336,8 +341,9 @@ public final class RedisFollower {
                             ? Element.of("SET", row.key(), row.value()).items()
                             : RowWriter.restorePart(row, false));
             var expire = Element.of("PEXPIREAT", row.key(), expiresAtMillis).items();
-            var commands =
-                    row.offset() > 0 || expiresAtMillis == 0 ? List.of(write) : List.of(write, new Command(slot, expire));
+            var commands = row.offset() > 0 || expiresAtMillis == 0
+                    ? List.of(write)
+                    : List.of(write, new Command(slot, expire));
             var read = primary.read;
             table(database).add(primary.source, new Write(read.offset() + 1, commands));
             primary.read = new Position(read.offset() + 1, database, read.changes() + (row.offset() == 0 ? 1 : 0));
@@ -440,7 +446,8 @@ public final class RedisFollower {
     private void disconnect(FollowedPrimary primary, Exception cause) throws IOException {
         primary.close();
         checkStopped();
-        String problem = primary.address() + ": " + Throwables.getRootCause(cause).getMessage();
+        String problem =
+                primary.address() + ": " + Throwables.getRootCause(cause).getMessage();
         if (++primary.reconnects > RECONNECTS) {
             throw new TransferFailure(problem + "; --resume continues from here");
         }
@@ -523,8 +530,9 @@ public final class RedisFollower {
 
     private void add(FollowedPrimary primary, RedisTransaction transaction, long offset) {
         if (transaction.slotMove().isPresent() && isCluster) {
-            throw new TransferFailure(primary.address() + " has sent "
-                    + transaction.slotMove().get() + ", so keys are moving between shards" + RedisCluster.SLOTS_MUST_STAY);
+            throw new TransferFailure(
+                    primary.address() + " has sent " + transaction.slotMove().get()
+                            + ", so keys are moving between shards" + RedisCluster.SLOTS_MUST_STAY);
         }
         var writes = new TreeMap<Integer, Write>();
         transaction

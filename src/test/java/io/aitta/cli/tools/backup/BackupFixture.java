@@ -103,7 +103,8 @@ abstract class BackupFixture extends SingleNodeFixture {
             readings.add(table.getName() + "/" + partition);
             beforeRead.accept(request);
             boolean isTrimmed = hasTrimmedChanges || table.getName().equals(trimmedTable);
-            var reading = node.read(table, isTrimmed ? request.toBuilder().clearAfter().build() : request);
+            var reading = node.read(
+                    table, isTrimmed ? request.toBuilder().clearAfter().build() : request);
             return new Reading() {
                 private int number;
 

@@ -170,7 +170,8 @@ class ContinuousBackupTest extends BackupFixture {
     }
 
     private Shell.Result restore(String table, Object until) {
-        String time = until instanceof Long millis ? Instant.ofEpochMilli(millis).toString() : String.valueOf(until);
+        String time =
+                until instanceof Long millis ? Instant.ofEpochMilli(millis).toString() : String.valueOf(until);
         return shell.runLine("--timeout 30s restore " + root + " -t " + table + " --as copy --overwrite"
                 + (until == null ? "" : " --until " + time));
     }
@@ -222,9 +223,14 @@ class ContinuousBackupTest extends BackupFixture {
                     fault = Fault.NONE;
                 }
                 // A backup that is made beside the log, and ahead of it, is the base for later times.
-                case 4 -> new BackupCreator(
-                                BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, now -> {}, notes::add)
-                        .run();
+                case 4 ->
+                    new BackupCreator(
+                                    BackupRepository.in(root),
+                                    source,
+                                    BackupCreator.Options.DEFAULT,
+                                    now -> {},
+                                    notes::add)
+                            .run();
                 default -> {
                     ship();
                     backup.merge();

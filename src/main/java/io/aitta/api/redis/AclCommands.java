@@ -13,8 +13,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * ACL shows the users of the cluster and of the token file. It changes none: Redis's rules are about commands and keys, and
- * have no faithful translation into roles for tables.
+ * The ACL command, which shows the users of the cluster and of the token file. It cannot change users: Redis's rules
+ * are about commands and keys, and cannot be translated faithfully into Aitta's roles for tables.
  */
 final class AclCommands {
     /** The heap size of a line of a reply, without its text. */
@@ -61,7 +61,12 @@ final class AclCommands {
                 "ERR ACL " + request.word(1).toUpperCase(Locale.ROOT) + " is not supported: " + advice);
     }
 
-    /** @param ifOpen the only line of a node without authentication, which ignores the users of its cluster */
+    /**
+     * Replies with one line for each user.
+     *
+     * @param ifOpen the single line to return if this node has authentication disabled, and so ignores the cluster's
+     *     users
+     */
     private static Plan list(Request request, String ifOpen, Function<User, String> line) {
         ServerCommands.requireSize(request, 2);
         var permissions = request.services.permissions();
@@ -83,7 +88,10 @@ final class AclCommands {
         });
     }
 
-    /** A role for all tables is written as the user's own rules, and one for some tables as a selector. No hashes. */
+    /**
+     * Formats a user as a line of ACL LIST. A role for all tables becomes the user's root rules, and a role for some
+     * tables becomes a selector. Token hashes are not shown.
+     */
     private static String rules(User user) {
         var grants = user.getGrantsList().stream()
                 .flatMap(grant -> TokenFile.grants(grant).stream())

@@ -9,9 +9,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Plans commands that may block. An attempt runs the command without blocking, and replies nil if it finds nothing. */
+/**
+ * Plans commands that may block, such as BLPOP and XREAD. An <em>attempt</em> runs the command once without blocking,
+ * and replies nil if it finds nothing.
+ */
 final class BlockingCommands {
-    /** Each attempt reads all keys. */
+    /** The maximum number of keys on which a command may block. It is limited because each attempt reads them all. */
     private static final int MAX_KEYS = 1024;
 
     private static final byte[] BEFORE_FIRST_ID = ascii("0-0");
@@ -39,19 +42,22 @@ final class BlockingCommands {
         if (!command.isRead()) {
             return waiter;
         }
-        // XREAD looks first like any read, which takes no log entry.
+        // XREAD is first tried as an ordinary read, which needs no log entry. It blocks only if that finds nothing.
         var look = attempt(request);
         return new Plan.Keyed(
                 look.steps(),
                 replies -> Blocking.isNil(replies.get(0)) ? waiter : look.then().apply(replies));
     }
 
-    /** The plan has one step. */
+    /** Plans one attempt. The result always has exactly one step. */
     private static Plan.Keyed attempt(Request request) {
         return (Plan.Keyed) CommandPlanner.plan(request, DataCommands.named(request.command.name()));
     }
 
-    /** Replaces each {@code $} of XREAD with the stream's last id, so that all attempts mean the same entries. */
+    /**
+     * Replaces each {@code $} of XREAD with the stream's current last id. Otherwise each attempt would resolve
+     * {@code $} anew, and never see the entries that were added in between.
+     */
     private static Plan withLastIds(Request request, Blocking blocking, int[] positions) {
         var reads = new ArrayList<Step>();
         for (int position : positions) {

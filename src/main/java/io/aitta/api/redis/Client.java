@@ -30,10 +30,17 @@ final class Client {
 
     private static final int WATCHED_OVERHEAD_BYTES = 192;
 
-    /** A key that the client watches with WATCH. The first partition identifies its table. */
+    /**
+     * A key that the client watches with WATCH.
+     *
+     * @param table the id of the table's first partition, which differs if the table is dropped and created again
+     */
     record Watched(PartitionId table, ByteString key) {}
 
-    /** The modes of CLIENT REPLY. SKIP silences that command, and SKIP_NEXT the one after it. */
+    /**
+     * The modes of CLIENT REPLY. SKIP suppresses the reply to CLIENT REPLY SKIP itself. The mode then becomes
+     * SKIP_NEXT, which suppresses the reply to the following command.
+     */
     enum ReplyMode {
         ON,
         OFF,
@@ -44,23 +51,23 @@ final class Client {
     final long id;
     final String address;
     final String localAddress;
-    /** Whether the client is told the nodes' external addresses, where they have one. */
+    /** Whether replies that name nodes (MOVED, CLUSTER, SENTINEL) use their external addresses, if they have any. */
     final boolean isExternal;
-    /** Whether the client came through a port that is only a Sentinel. */
+    /** Whether the client is connected to a Sentinel port instead of a Redis port. */
     final boolean isOnSentinelPort;
 
     final long sinceMillis = System.currentTimeMillis();
     final Outbox outbox;
 
-    /** Null before the first one. */
+    /** The command that began most recently; null before the client's first command. */
     Command lastCommand;
 
     long lastCommandNanos = System.nanoTime();
     ReplyMode replyMode = ReplyMode.ON;
-    /** Null unless a blocking command is running. See {@link #blockedBy}. */
+    /** The blocking command that is running; null if there is none. See also {@link #blockedBy}. */
     volatile Waiter waiter;
 
-    /** Null unless client-side caching is on. */
+    /** The state of CLIENT TRACKING; null unless client-side caching is on. */
     volatile Tracker tracker;
 
     Reservation trackingMemory = Reservation.NONE;
@@ -75,7 +82,7 @@ final class Client {
     int protocol = 2;
 
     String table = DEFAULT_TABLE;
-    /** Null until the client is authenticated. */
+    /** The user as whom the client has authenticated; null until it has. */
     volatile Principal caller;
     /** The consistency of the client's reads. */
     ReadLevel readLevel = ReadLevel.STRONG;
@@ -83,8 +90,8 @@ final class Client {
     boolean followsRedirects;
 
     /**
-     * The routes for planning commands; null for the newest. They stay the same while steps are queued, so that all steps
-     * on a key share a {@link PartitionQueue}, even if its partition is split.
+     * The routes with which commands are planned; null means the node's newest routes. They do not change while steps
+     * are queued, so that all steps on a key share a {@link PartitionQueue}, even if the key's partition splits.
      */
     RoutingTable routes;
 
@@ -94,7 +101,7 @@ final class Client {
     /** Accounts for the reply data that the running {@link Plan.Async} collects. Any thread may add to it. */
     Reservation collected = Reservation.NONE;
 
-    /** Null if there is no transaction. */
+    /** The commands that were queued since MULTI; null outside a transaction. */
     private List<Request> queued;
 
     /** The size of the queued commands in memory. */
@@ -121,7 +128,10 @@ final class Client {
         return principal != null && principal.has(role, anyTable);
     }
 
-    /** The command that waits at its primary, and so has its turn among the clients of all nodes; null if none does. */
+    /**
+     * The blocking command that has found nothing and now waits at its primary, in line with the blocked clients of all
+     * nodes. Null if the client is not blocked, or its first attempt has not completed yet.
+     */
     Waiter blockedBy() {
         var running = waiter;
         return running != null && running.isWaiting() ? running : null;
@@ -139,19 +149,26 @@ final class Client {
         return count;
     }
 
-    /** Whether only a few commands are allowed, because RESP2 cannot tell their replies from messages. */
+    /**
+     * Whether the client has subscriptions and uses RESP2. Only a few commands are allowed then, because a RESP2 client
+     * cannot tell replies from published messages.
+     */
     boolean isInSubscribedMode() {
         return protocol < 3 && subscriptionCount() > 0;
     }
 
-    /** A stale value that a cache gets after its key's invalidation would stay there, so tracked reads are strong. */
+    /**
+     * The consistency for reads of keys. It is always strong while tracking is on: if a stale value reached the
+     * client's cache after the key's invalidation, nothing would ever remove it.
+     */
     ReadLevel levelOfKeyReads() {
         return tracker == null ? readLevel : ReadLevel.STRONG;
     }
 
     /**
-     * Ends the effect of READONLY, so that the connection reads its own writes: on Redis, a connection that can write is
-     * connected to the primary. A client in cluster mode is redirected there instead, and keeps READONLY.
+     * Called before each write. It ends the effect of READONLY, so that the connection reads its own writes, as it
+     * would on Redis, where a connection that can write is connected to the master. A client in cluster mode keeps
+     * READONLY, because its writes are redirected to the primary instead.
      */
     void beginWrite() {
         if (!followsRedirects) {
@@ -223,7 +240,7 @@ final class Client {
         return commands == null ? -1 : commands.size();
     }
 
-    /** Whether a queued command may change the client's table or caller. Only commands without keys do. */
+    /** Whether a command without keys is queued. It could be SELECT or AUTH, which change the table or the caller. */
     boolean hasQueuedOptions() {
         return queued.stream().anyMatch(request -> request.command.keys() == Keys.NONE);
     }

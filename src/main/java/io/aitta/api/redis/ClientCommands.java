@@ -16,7 +16,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** CLIENT. Only administrators may see or affect other clients, which may be on any node ({@link RedisQueries}). */
+/**
+ * The CLIENT command. Only administrators may see or affect other clients. Those clients may be connected to any node,
+ * so such subcommands run on all nodes ({@link RedisQueries}).
+ */
 final class ClientCommands {
     private ClientCommands() {}
 
@@ -118,8 +121,8 @@ final class ClientCommands {
     }
 
     private static Stream<Client> all(Call call) {
-        // A client that was killed is gone at once, as in Redis, although its own thread has yet to close the
-        // connection.
+        // Leave out killed clients at once, as Redis does, even if their own threads have not closed the connections
+        // yet.
         return call.services.clients().all().stream().filter(client -> !client.outbox.isDisconnected());
     }
 
@@ -140,7 +143,7 @@ final class ClientCommands {
                 responses.stream().map(lines -> lines.getText().toStringUtf8()).collect(Collectors.joining()));
     }
 
-    /** KILL address, or KILL with filters. Returns the number of victims. */
+    /** KILL address, or KILL with filters. Returns the number of this node's clients that were killed. */
     private static RedisReply kill(Call call) {
         if (call.size() < 3) {
             throw call.wrongSubcommandArity();
@@ -241,7 +244,10 @@ final class ClientCommands {
         return caller == null ? "" : caller.name();
     }
 
-    /** Client libraries parse the sizes of Redis's buffers, so they are present, but 0. */
+    /**
+     * Formats a client's line of CLIENT LIST. The fields for Redis's buffer sizes are always 0, but are included
+     * because client libraries parse them.
+     */
     private static String line(Services services, Client client) {
         String flags = (services.monitors().contains(client) ? "O" : "")
                 + (client.subscriptionCount() > 0 ? "P" : "")

@@ -22,10 +22,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The plain bytes to and from one client. It is the boundary between the channel, which belongs to the event loop, and
- * the {@link Connection}, which runs in rounds and may be on another thread. The connection calls the methods of this
- * class, none of which blocks, and is woken when their results change. Bytes in either direction are charged to the
- * memory budget while they are here.
+ * The unencrypted byte streams to and from one client. This is the boundary between the Netty channel, which belongs to
+ * the event loop, and the {@link Connection}, which runs in rounds and may be on another thread. The connection calls
+ * the methods of this class, none of which blocks, and is woken when their results change. Bytes in either direction
+ * are charged to the memory budget while they are buffered here.
  */
 final class ClientSocket {
     private static final Logger LOG = LoggerFactory.getLogger(ClientSocket.class);
@@ -39,7 +39,10 @@ final class ClientSocket {
     private final Reservation memory;
     private final Runnable wake;
 
-    /** The input that the connection has yet to read. Growing one array would need three times its size. */
+    /**
+     * The input that the connection has yet to read. It is kept in chunks, because growing a single array would briefly
+     * take three times the size of the data.
+     */
     private final Queue<byte[]> chunks = new ConcurrentLinkedQueue<>();
 
     private final AtomicInteger unreadChunkBytes = new AtomicInteger();
@@ -47,7 +50,7 @@ final class ClientSocket {
     private volatile boolean wantsInput = true;
     private volatile boolean hasInputEnded;
 
-    /** The number of messages that the operating system has not taken completely. */
+    /** The number of {@link #write} calls whose bytes the operating system has not accepted completely. */
     private final AtomicInteger unsentMessages = new AtomicInteger();
 
     private final AtomicBoolean wakesWhenSent = new AtomicBoolean();
@@ -81,7 +84,10 @@ final class ClientSocket {
         return chunk;
     }
 
-    /** Reading pauses only if unwanted input does arrive, which saves two system calls for most requests. */
+    /**
+     * Sets whether the connection wants more input. Reading from the socket is paused only when unwanted input actually
+     * arrives, which saves two system calls for most requests.
+     */
     void setWantsInput(boolean wants) {
         wantsInput = wants;
         if (wants && isPaused.get() && isPaused.getAndSet(false)) {
@@ -94,7 +100,10 @@ final class ClientSocket {
         return hasInputEnded;
     }
 
-    /** Ends the input. What the client still sends is discarded, so that it gets to read its replies. */
+    /**
+     * Ends the input. Anything that the client still sends is read and discarded, so that a client that is in the
+     * middle of sending a pipeline can finish and then read its replies.
+     */
     void endInput() {
         if (!hasInputEnded) {
             hasInputEnded = true;
@@ -122,7 +131,7 @@ final class ClientSocket {
         }
     }
 
-    /** Whether a message waits for the client to read. */
+    /** Whether a write is pending because the socket's send buffer is full: the client is not reading fast enough. */
     boolean isStalled() {
         return isStalled;
     }
@@ -132,7 +141,10 @@ final class ClientSocket {
         return isClosed;
     }
 
-    /** Closes the socket after its messages. It is reset instead if that would mean waiting for the client to read. */
+    /**
+     * Closes the socket after the pending writes. If some are still unsent because the client is not reading, the
+     * socket is reset instead.
+     */
     void close() {
         loop.execute(() -> {
             if (hasSentAll()) {
@@ -220,7 +232,8 @@ final class ClientSocket {
                 // Netty's message has a dump of the bytes, which usually begin with the client's token.
                 LOG.debug("The Redis client at {} does not use TLS", channel.remoteAddress());
             } else if (failure instanceof IOException || failure instanceof DecoderException) {
-                // Any client can cause these two, by a reset or by a handshake that fails.
+                // Any client can cause these exceptions, by a TCP reset or a failed TLS handshake, so they are not
+                // logged as errors.
                 LOG.debug("The Redis connection from {} has failed: {}", channel.remoteAddress(), failure.toString());
             } else {
                 LOG.error("The Redis connection from {} has failed", channel.remoteAddress(), failure);

@@ -15,14 +15,15 @@ final class Clients {
     private final int limit;
     private final long sinceMillis = System.currentTimeMillis();
     /**
-     * Random, so that an id from another node or from before a restart names no client here: behind a load balancer,
-     * REDIRECT would send invalidations to the wrong one. Ids stay below 2^53, for JavaScript.
+     * The last client id that was assigned. It starts at a random value, so that an id from another node or from before
+     * a restart matches no client here. Otherwise, behind a load balancer, CLIENT TRACKING REDIRECT could send
+     * invalidations to the wrong client. Ids stay below 2^53, so that JavaScript numbers can hold them.
      */
     private final AtomicLong lastId = new AtomicLong(ThreadLocalRandom.current().nextLong(1L << 48));
 
     private final Map<Long, Client> connected = new ConcurrentSkipListMap<>();
 
-    /** Null until {@link #allGone()} is called. */
+    /** Completes when the last client has disconnected during shutdown; null until {@link #allGone()} is called. */
     private volatile CompletableFuture<Void> allGone;
 
     /** @param limit the maximum number of connected clients */
@@ -34,7 +35,7 @@ final class Clients {
         return limit;
     }
 
-    /** Only the event loop that accepts connections may call this. */
+    /** Whether another client may connect. Only the event loop that accepts connections may call this. */
     boolean hasCapacity() {
         return connected.size() < limit;
     }
@@ -45,7 +46,7 @@ final class Clients {
         return client;
     }
 
-    /** Null if there is none. */
+    /** The connected client with this id; null if there is none. */
     Client find(long id) {
         return connected.get(id);
     }
@@ -70,7 +71,7 @@ final class Clients {
         return gone;
     }
 
-    /** Whether {@link #allGone} was called. */
+    /** Whether the port is shutting down, which begins with the call of {@link #allGone()}. */
     boolean isShuttingDown() {
         return allGone != null;
     }

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  */
 final class ClusterCommands {
     /** Subcommands that only clients in cluster mode use. Such clients can follow MOVED. */
-    private static final Set<String> OF_ROUTERS = Set.of("SLOTS", "SHARDS", "NODES");
+    private static final Set<String> CLUSTER_MODE_SUBCOMMANDS = Set.of("SLOTS", "SHARDS", "NODES");
 
     private ClusterCommands() {}
 
@@ -27,7 +27,7 @@ final class ClusterCommands {
             return Reply.integer(KeyHash.slotOf(request.raw(2)));
         }
         if (!ReplicationView.of(request).isCluster()) {
-            // Programs detect the mode by comparing this text, so it cannot mention the table's Redis mode.
+            // Clients detect a non-cluster server by this exact text, so it cannot mention the table's Redis mode.
             throw new RedisException("ERR This instance has cluster support disabled");
         }
         var services = request.services;
@@ -54,7 +54,7 @@ final class ClusterCommands {
                     default -> throw request.unknownSubcommand();
                 };
         ServerCommands.requireSize(request, 2);
-        request.client.followsRedirects |= OF_ROUTERS.contains(subcommand);
+        request.client.followsRedirects |= CLUSTER_MODE_SUBCOMMANDS.contains(subcommand);
         return reply;
     }
 

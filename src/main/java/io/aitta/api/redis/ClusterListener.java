@@ -10,9 +10,9 @@ import java.util.Optional;
 /** Passes broadcasts and changes of the topology to the subscribers of this node. */
 record ClusterListener(Services services) implements Broadcaster.Listener {
     /**
-     * Listens for as long as the node runs.
+     * Registers the listeners for broadcasts and topology changes. They stay registered until the node stops.
      *
-     * @param onSentinelPort the subscriptions that get only Sentinel's events
+     * @param onSentinelPort the subscriptions of the Sentinel port, which get only Sentinel's events
      */
     static void start(Services services, Subscriptions onSentinelPort, Tasks tasks) {
         services.node().broadcaster().listen(new ClusterListener(services));
@@ -40,7 +40,10 @@ record ClusterListener(Services services) implements Broadcaster.Listener {
         return RedisQueries.respondToPeer(services, query);
     }
 
-    /** Redis clients assume that they have missed nothing as long as their connection is open. */
+    /**
+     * Disconnects all subscribers, because Redis clients assume that they have missed no message as long as their
+     * connection is open.
+     */
     @Override
     public void publicationsLost() {
         services.clients().all().stream()

@@ -30,7 +30,7 @@ final class ClusterView {
         }
     }
 
-    /** An inclusive slot range with the node that serves it, and the other reachable nodes that have it. */
+    /** An inclusive slot range, the node that serves it, and the other reachable nodes that have a replica of it. */
     record Range(int first, int last, Member master, List<Member> replicas) {}
 
     private final RoutingTable routing;
@@ -131,7 +131,10 @@ final class ClusterView {
         return ranges.stream().filter(range -> range.master().equals(member)).toList();
     }
 
-    /** Redis gives a node one role. It is its own master if it serves slots, or else a replica, at best of slots it has. */
+    /**
+     * The master of a node, since Redis Cluster presents each node as either a master or a replica. A node that serves
+     * slots is its own master. Any other node is shown as a replica, if possible of a master whose slots it replicates.
+     */
     Member masterOf(Member member) {
         if (ranges.isEmpty() || !rangesOf(member).isEmpty()) {
             return member;

@@ -13,9 +13,10 @@ import java.util.List;
  * @param arity the number of arguments, including the command's name; -N: at least N
  * @param right the permission that the command needs
  * @param keys the positions of its keys
- * @param alone whether it must wait until all earlier commands of the connection have completed
+ * @param exclusive whether the command runs with no other command of its connection in progress: it waits for all
+ *     earlier ones, and later ones wait for it
  */
-record Command(String name, int arity, Right right, Keys keys, boolean alone, Handler handler) {
+record Command(String name, int arity, Right right, Keys keys, boolean exclusive, Handler handler) {
     /** The permission that a command needs. */
     enum Right {
         /** None. Such a command authenticates the client, or resets or closes the connection. */
@@ -75,10 +76,10 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
         return changesSubscriptions() || name.equals("ping") || name.equals("quit") || name.equals("reset");
     }
 
-    /** The flags in the reply to COMMAND, by which cluster clients find the keys and choose a replica. */
+    /** The flags in the reply to COMMAND. Cluster clients use them to find the keys and to choose a replica. */
     List<String> flags() {
         var flags = new ArrayList<String>();
-        // A script needs only the right to read, but may write.
+        // EVAL and EVALSHA get neither flag: they require only the right to read, but their scripts may write.
         if (keys != Keys.NONE && !name.equals("eval") && !name.equals("evalsha")) {
             flags.add(right == Right.WRITE ? "write" : "readonly");
         }
@@ -94,7 +95,7 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
         return flags;
     }
 
-    /** Positions of the keys in a request with the right number of arguments. */
+    /** The positions of the keys among a request's arguments. The request must have a valid number of arguments. */
     List<Integer> keysOf(Request request) {
         return keys.positions(request);
     }

@@ -47,7 +47,7 @@ final class CommandDispatcher {
         count(UNKNOWN.name(), Kind.OTHER);
     }
 
-    /** A dispatcher for some of the commands of {@code all}, which counts them in the same metrics. */
+    /** Creates a dispatcher for a subset of the commands of {@code all}, with which it shares the request metrics. */
     CommandDispatcher(CommandTable commands, Services services, CommandDispatcher all) {
         this.commands = commands;
         this.services = services;
@@ -110,13 +110,16 @@ final class CommandDispatcher {
      * Returns whether a command must run exclusively. This includes EXEC if a command without keys is queued: a SELECT
      * or AUTH applies to later commands only if it succeeds.
      */
-    boolean isAlone(Request request) {
+    boolean isExclusive(Request request) {
         return request.client.isInTransaction() && !isSelect(request)
                 ? request.command.name().equals("exec") && request.client.hasQueuedOptions()
-                : request.command.alone() || isClientKill(request);
+                : request.command.exclusive() || isClientKill(request);
     }
 
-    /** Its audit entry names the caller when all nodes have responded, so no AUTH or RESET may run meanwhile. */
+    /**
+     * CLIENT KILL is exclusive because its audit entry is written only after all nodes have responded. An AUTH or RESET
+     * in the meantime would change the caller that the entry names.
+     */
     private static boolean isClientKill(Request request) {
         return request.command.name().equals("client")
                 && request.size() > 1
@@ -128,8 +131,10 @@ final class CommandDispatcher {
     }
 
     /**
-     * A message often announces the writes before it, so it waits for them. And the messages of a later script, which another
-     * node sends, must not overtake it. Consecutive messages are pipelined.
+     * Whether a request must wait for the connection's earlier commands because it starts or ends a run of PUBLISH
+     * commands. A message often announces the writes before it, so PUBLISH waits for those writes. The command after a
+     * PUBLISH waits too: it may be a script whose messages another node sends, and these must not overtake the earlier
+     * message. Consecutive PUBLISH commands are pipelined.
      */
     boolean awaitsEarlierCommands(Request request) {
         var previous = request.client.lastCommand;
@@ -166,7 +171,7 @@ final class CommandDispatcher {
             }
             if (client.isInTransaction() && !command.controlsTransaction()) {
                 requireEnabled(command);
-                // Only EXEC knows its table, so quotas and monitors wait until then.
+                // A queued SELECT may change this command's table, so quotas and MONITOR handle the command at EXEC.
                 client.queue(request);
                 return isSelect(request) ? Databases.afterCreating(request, () -> Reply.QUEUED) : Reply.QUEUED;
             }
@@ -186,7 +191,7 @@ final class CommandDispatcher {
             throw rejected;
         }
         request.isAdmitted = true;
-        // AUTH and HELLO carry tokens.
+        // Keep AUTH and HELLO out of the slow log, because their arguments contain tokens.
         if (command.right() != Right.OPEN) {
             String selected = client.table;
             context.setCommand(() -> SlowLogCommands.describe(request, selected));
@@ -210,7 +215,10 @@ final class CommandDispatcher {
         return plan;
     }
 
-    /** Fails the whole transaction, as the unknown command does on a node of an older release. */
+    /**
+     * Rejects a command that the cluster version does not enable yet. That fails the whole transaction, just as it
+     * would on a node of an older release, to which the command is unknown.
+     */
     private void requireEnabled(Command command) {
         DataCommands.find(command.name())
                 .ifPresent(data -> data.requireEnabledAt(

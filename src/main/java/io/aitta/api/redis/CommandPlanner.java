@@ -18,8 +18,9 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Plans a {@link DataCommand} from its registration alone: it is one step, unless its keys have several slots of a
- * sharded table. Each instance serves one request.
+ * Plans a {@link DataCommand}, using only the properties with which it is registered. Most commands become one
+ * {@link Step}. A command such as MGET becomes a step for each key if its keys are in several slots of a sharded table,
+ * and a command on the whole table becomes a step for each partition. Each instance serves one request.
  */
 final class CommandPlanner {
 
@@ -29,8 +30,8 @@ final class CommandPlanner {
     private final RedisCommand whole;
 
     /**
-     * @param arguments those after the command's name, with the keys at the same positions as in the request
-     * @throws RedisException if they are wrong
+     * @param arguments the arguments after the command's name, with the keys at the same positions as in the request
+     * @throws RedisException if the arguments are invalid
      */
     CommandPlanner(Request request, DataCommand command, List<ByteString> arguments) {
         this(request, command.with(arguments));
@@ -54,7 +55,7 @@ final class CommandPlanner {
     }
 
     private Reply reply(List<Step> steps, List<RedisReply> replies) {
-        // In a transaction the steps themselves have no outcome.
+        // The outcome is null within a transaction, whose commands run as one combined step.
         var outcome = steps.get(0).outcome;
         if (outcome != null && outcome.hasPacked()) {
             return new PackedReply(outcome.getPacked(), replies.get(0));
@@ -92,12 +93,12 @@ final class CommandPlanner {
         }
         var step = step(slot.orElseThrow(Request::crossSlot), whole);
         if (!isDivisible || !command.isRead()) {
-            request.requireFitting(whole);
+            request.requireRequestFits(whole);
         }
         return List.of(step);
     }
 
-    /** A step for each key, with the arguments that follow it. */
+    /** Divides the command into one step for each key, with that key's own arguments, such as its value in MSET. */
     List<Step> byKey() {
         var arguments = whole.getArgumentsList();
         return command.keyPositions(whole).stream()

@@ -17,7 +17,7 @@ import java.util.TreeMap;
  * command gets the reply that Redis gives to unknown commands.
  */
 final class CommandTable {
-    private static final Set<String> OF_SENTINEL = Set.of(
+    private static final Set<String> SENTINEL_COMMANDS = Set.of(
             "acl",
             "auth",
             "client",
@@ -40,7 +40,7 @@ final class CommandTable {
         for (var data : DataCommands.all()) {
             var right = data.isRead() ? Right.READ : Right.WRITE;
             if (data.mayBlock()) {
-                addAlone(
+                addExclusive(
                         data.name(), data.arity(), right, data.keys(), request -> BlockingCommands.plan(request, data));
             } else if (data.access() == DataCommand.Access.ADMIN) {
                 add(data.name(), data.arity(), right, data.keys(), request -> {
@@ -52,38 +52,39 @@ final class CommandTable {
             }
         }
 
-        // Scripts. Each of their writes is checked when it runs.
+        // Scripts. They need only the right to read; the right to write is checked when a script calls a write command.
         for (String name : List.of("eval", "eval_ro", "evalsha", "evalsha_ro")) {
             add(name, -3, Right.READ, Keys.counted(2), ScriptCommands::plan);
         }
         add("script", -2, Right.READ, Keys.NONE, ScriptCommands::plan);
 
         // Scans.
-        addAlone("dbsize", 1, Right.READ, Keys.TABLE, SizeCommand::dbsize);
+        addExclusive("dbsize", 1, Right.READ, Keys.TABLE, SizeCommand::dbsize);
         add("hscan", -3, Right.READ, Keys.ONE, HashScans::scan);
-        addAlone("keys", 2, Right.READ, Keys.TABLE, ScanCommands::keys);
-        addAlone("randomkey", 1, Right.READ, Keys.TABLE, ScanCommands::randomKey);
-        addAlone("scan", -2, Right.READ, Keys.TABLE, ScanCommands::scan);
+        addExclusive("keys", 2, Right.READ, Keys.TABLE, ScanCommands::keys);
+        addExclusive("randomkey", 1, Right.READ, Keys.TABLE, ScanCommands::randomKey);
+        addExclusive("scan", -2, Right.READ, Keys.TABLE, ScanCommands::scan);
 
-        // Transactions. WATCH replaces the data command of that name, which it uses.
+        // Transactions. This WATCH replaces the data command of the same name, which it calls to read the keys'
+        // versions.
         add("discard", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::discard);
         add("exec", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::execute);
         add("multi", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::begin);
         add("unwatch", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::unwatch);
-        addAlone("watch", -2, Right.READ, Keys.ALL, TransactionCommands::watch);
+        addExclusive("watch", -2, Right.READ, Keys.ALL, TransactionCommands::watch);
 
         // Publish and subscribe. Outside scripts and transactions, a message needs no partition.
         add("publish", 3, Right.WRITE, Keys.NONE, PubSubCommands::publish);
         add("spublish", 3, Right.WRITE, Keys.NONE, PubSubCommands::publish);
-        addAlone("pubsub", -2, Right.READ, Keys.NONE, PubSubCommands::pubsub);
+        addExclusive("pubsub", -2, Right.READ, Keys.NONE, PubSubCommands::pubsub);
         for (var kind : Subscription.Kind.values()) {
-            addAlone(
+            addExclusive(
                     kind.prefix + "subscribe",
                     -2,
                     Right.ANY_TOKEN,
                     Keys.NONE,
                     request -> PubSubCommands.subscribe(request, kind));
-            addAlone(
+            addExclusive(
                     kind.prefix + "unsubscribe",
                     -1,
                     Right.ANY_TOKEN,
@@ -99,10 +100,10 @@ final class CommandTable {
         add("hello", -1, Right.OPEN, Keys.NONE, ConnectionCommands::hello);
         add("ping", -1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::ping);
         add("quit", -1, Right.OPEN, Keys.NONE, ConnectionCommands::quit);
-        addAlone("readonly", 1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::readOnly);
+        addExclusive("readonly", 1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::readOnly);
         add("readwrite", 1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::readWrite);
         add("reset", 1, Right.OPEN, Keys.NONE, ConnectionCommands::reset);
-        addAlone("select", 2, Right.ANY_TOKEN, Keys.NONE, Databases::select);
+        addExclusive("select", 2, Right.ANY_TOKEN, Keys.NONE, Databases::select);
 
         // Server.
         add("acl", -2, Right.ANY_TOKEN, Keys.NONE, AclCommands::acl);
@@ -111,21 +112,21 @@ final class CommandTable {
         add("flushall", -1, Right.WRITE, Keys.TABLE, Databases::flushAll);
         add("monitor", 1, Right.ANY_TOKEN, Keys.NONE, Monitors::monitor);
         add("role", 1, Right.ANY_TOKEN, Keys.NONE, ReplicationView::role);
-        addAlone("sentinel", -2, Right.ANY_TOKEN, Keys.NONE, Sentinel::sentinel);
-        addAlone("config", -2, Right.ANY_TOKEN, Keys.NONE, ServerCommands::config);
-        addAlone("info", -1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::info);
+        addExclusive("sentinel", -2, Right.ANY_TOKEN, Keys.NONE, Sentinel::sentinel);
+        addExclusive("config", -2, Right.ANY_TOKEN, Keys.NONE, ServerCommands::config);
+        addExclusive("info", -1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::info);
         add("lastsave", 1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::lastSave);
         add("latency", -2, Right.ANY_TOKEN, Keys.NONE, SlowLogCommands::latency);
-        addAlone("slowlog", -2, Right.ANY_TOKEN, Keys.NONE, SlowLogCommands::slowLog);
+        addExclusive("slowlog", -2, Right.ANY_TOKEN, Keys.NONE, SlowLogCommands::slowLog);
         add("time", 1, Right.ANY_TOKEN, Keys.NONE, new TimeCommand()::plan);
-        addAlone("wait", 3, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForReplicas);
-        addAlone("waitaof", 4, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForFsync);
+        addExclusive("wait", 3, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForReplicas);
+        addExclusive("waitaof", 4, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForFsync);
     }
 
-    /** The commands of a port that is only a Sentinel. As in Redis Sentinel, no command reaches a key. */
+    /** The commands of the Sentinel port. As in Redis Sentinel, none of them accesses keys. */
     static CommandTable ofSentinel() {
         var table = new CommandTable();
-        table.commands.keySet().retainAll(OF_SENTINEL);
+        table.commands.keySet().retainAll(SENTINEL_COMMANDS);
         table.add("role", 1, Right.ANY_TOKEN, Keys.NONE, Sentinel::role);
         return table;
     }
@@ -142,7 +143,7 @@ final class CommandTable {
         commands.put(name, new Command(name, arity, right, keys, false, handler));
     }
 
-    private void addAlone(String name, int arity, Right right, Keys keys, Handler handler) {
+    private void addExclusive(String name, int arity, Right right, Keys keys, Handler handler) {
         commands.put(name, new Command(name, arity, right, keys, true, handler));
     }
 }

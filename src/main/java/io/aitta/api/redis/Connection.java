@@ -34,7 +34,10 @@ final class Connection {
     private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
     /** Replies are written in messages of at most this size, one message at a time. */
     private static final int MESSAGE_BYTES = 64 << 10;
-    /** A client that reads no reply for this long is assumed to be sending the rest of its pipeline. */
+    /**
+     * A client that reads no reply for this long is assumed to be blocked in sending the rest of its pipeline. The
+     * connection then resumes reading, to avoid a deadlock.
+     */
     private static final Duration READ_AHEAD_DELAY = Duration.ofMillis(100);
 
     /** Pause before checking again whether the node has capacity for another request. */
@@ -51,13 +54,13 @@ final class Connection {
 
     /** Why no more commands begin for now. */
     private enum Intake {
-        /** All that have arrived have begun, or the connection is closing. */
+        /** All commands that have arrived have begun, or the connection is closing. */
         NEEDS_INPUT,
-        /** The window is full, a command runs alone, or this pass has begun its share. */
+        /** The window is full, an exclusive command is running, or {@link #COMMANDS_AT_ONCE} commands have begun. */
         THROTTLED,
         /** The next command waits until all earlier replies are written. */
         DRAINING,
-        /** The next command waits for its script or for the node's capacity. A callback or timer resumes it. */
+        /** The next command waits for its script to be resolved, or for admission. A callback or timer resumes it. */
         SUSPENDED
     }
 
@@ -70,9 +73,11 @@ final class Connection {
     private final RoundEventLoop loop;
     private final ClientSocket socket;
 
-    /** What other threads have left for the next turn. */
+    /** The tasks that {@link #later} has queued for the next turn. */
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
-    /** The calls of {@link #wake} that no turn has handled. The call that raises it from 0 schedules a turn. */
+    /**
+     * The number of {@link #wake} calls that no turn has handled yet. The call that raises it from 0 schedules a turn.
+     */
     private final AtomicInteger wakeUps = new AtomicInteger();
 
     private final Runnable turn = this::takeTurn;
@@ -112,8 +117,8 @@ final class Connection {
     /**
      * Serves a client until its connection is closed.
      *
-     * @param channel is not yet registered with a loop
-     * @param account the connection closes it
+     * @param channel must not be registered with an event loop yet
+     * @param account the connection's memory account, which is closed with the connection
      */
     static void serve(
             Channel channel,
@@ -156,7 +161,8 @@ final class Connection {
             reset();
         }
         if (!isStopped && wakeUps.addAndGet(-handled) > 0) {
-            // The next turn follows a poll, so that a busy connection does not delay the I/O of the others.
+            // Schedule the next turn after the loop's next I/O poll, so that a busy connection does not delay the I/O
+            // of other connections.
             loop.execute(() -> loop.executeInRound(turn));
         }
     }
@@ -247,7 +253,8 @@ final class Connection {
         if (services.clients().isShuttingDown()) {
             socket.endInput();
         }
-        // This is read before the chunks, so that none of them is missed if the input ends during this turn.
+        // Read the flag before the chunks. Otherwise the last chunk and the end of input could both arrive in between,
+        // and the connection would close without running the last commands.
         boolean hasInputEnded = socket.hasInputEnded();
         Intake intake;
         boolean mayResumeSteps;
@@ -284,7 +291,10 @@ final class Connection {
         }
     }
 
-    /** Whether the client has not read for {@link #READ_AHEAD_DELAY}. If that may soon be so, a timer checks again. */
+    /**
+     * Whether to keep reading although no command can begin, because the client has read no reply for
+     * {@link #READ_AHEAD_DELAY}. If the socket has been stalled for less than that, a timer is started to check again.
+     */
     private boolean mustReadAhead() {
         if (!socket.isStalled()) {
             return false;
@@ -298,8 +308,8 @@ final class Connection {
 
     /**
      * Ends the blocking command of a connection whose input has ended, and returns whether there was one. A client that
-     * has closed its connection would never read the element of a pop, so the element goes back. If it is this node
-     * that stops reading because it shuts down, the client still gets the element.
+     * has closed its connection would never read an element that was popped for it, so the element is put back. But if
+     * the input has ended because this node is shutting down, the client still gets the element.
      */
     private boolean endBlockingCommand() {
         return !services.clients().isShuttingDown() && pipeline.abandonLastPop() || Waiter.unblock(client, Reply.NONE);
@@ -323,7 +333,8 @@ final class Connection {
     private Optional<List<byte[]>> nextArguments() throws ProtocolException {
         reader.setAuthenticated(client.caller != null);
         var arguments = reader.next();
-        // An eviction drops the unread chunks, and no later chunk may be taken for their continuation.
+        // Stop if the account is closed: an eviction drops the unread chunks, so a later chunk would be parsed as if it
+        // followed the last one that was read.
         for (byte[] chunk; arguments.isEmpty() && (chunk = socket.read()) != null && !account.isClosed(); ) {
             services.statistics().add(Total.TOTAL_NET_INPUT_BYTES, chunk.length);
             reader.add(chunk);
@@ -332,7 +343,7 @@ final class Connection {
         return arguments;
     }
 
-    /** Begins the commands that have arrived, and returns why it has stopped. */
+    /** Begins the commands that have arrived, and returns the reason why no more can begin. */
     private Intake readCommands() {
         try {
             for (int begun = 0; !client.isClosing && !account.isClosed(); begun++) {
@@ -391,7 +402,8 @@ final class Connection {
         for (Reply output; writer.size() < MESSAGE_BYTES && (output = pipeline.nextOutput(writer)) != null; ) {
             try {
                 if (memory.bytes() > pipeline.heldBytes() + LARGE_REPLY_BYTES) {
-                    // The writer charges the reply from now on, and it must not count twice.
+                    // The writer is about to charge this large reply. Release the pipeline's charge for it first, so
+                    // that it does not count twice.
                     charge();
                 }
                 output.write(writer);

@@ -39,7 +39,7 @@ final class ConnectionCommands {
             // An unknown token is WRONGPASS.
             throw Errors.of(ApiException.of(denied));
         }
-        // A user's name may have an @, but not that of a table.
+        // A user name may contain an @ but a table name cannot, so the table follows the last @.
         int at = userAndTable.equals(caller.name()) ? -1 : userAndTable.lastIndexOf('@');
         String user = at < 0 ? userAndTable : userAndTable.substring(0, at);
         boolean isRight = user.equals(DEFAULT_USER) || user.isEmpty() || user.equals(caller.name());
@@ -88,7 +88,7 @@ final class ConnectionCommands {
         client.protocol = protocol;
         client.name = name == null ? client.name : name;
         var properties = new LinkedHashMap<String, Object>();
-        // redis-py refuses client-side caching with any other name. INFO has the true one.
+        // redis-py rejects client-side caching if the server has any other name. INFO reports the real name.
         properties.put("server", "redis");
         properties.put("version", ServerCommands.REDIS_VERSION);
         properties.put("proto", protocol);
@@ -124,7 +124,7 @@ final class ConnectionCommands {
     static Plan reset(Request request) {
         request.services.release(request.client);
         request.client.reset();
-        request.services.permissions().greet(request.client);
+        request.services.permissions().authenticateImplicitly(request.client);
         return Reply.status("RESET");
     }
 

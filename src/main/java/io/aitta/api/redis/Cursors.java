@@ -22,19 +22,23 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
  * Maps the cursors of SCAN and HSCAN to positions. A cursor has 53 bits, so that it survives being parsed as a
- * JavaScript number. That is too few for a key, so the node that issues it remembers the key, and other nodes ask it:
+ * JavaScript number. That is too few to hold the last key of a page, so the node that issues a cursor remembers the
+ * key, and other nodes ask that node for it. The bits of a cursor are:
  *
  * <pre>  number: 31 bits | hash of the node's id: 10 | restarts: 4 | bucket: 8</pre>
  *
- * If the key is forgotten or its node is lost, the scan restarts its bucket or hash. It then returns duplicates, which
- * Redis allows. Thread-safe.
+ * If the key was evicted or the issuing node is lost, the scan restarts at the beginning of its bucket (SCAN) or hash
+ * (HSCAN). It then returns duplicates, which Redis allows. Thread-safe.
  */
 public final class Cursors {
     public static final String ACTOR = "redis-cursors";
     private static final Duration LOOKUP_TIMEOUT = Duration.ofSeconds(2);
     private static final int MAX_KEPT = 10_000;
 
-    /** Enough for as many keys of the default maximum size. The name of a hash's field may be far longer. */
+    /**
+     * The memory limit for remembered keys. It fits {@link #MAX_KEPT} keys of the default maximum size, but fewer field
+     * names of hashes, which may be far longer.
+     */
     private static final long MAX_KEPT_BYTES = 10 << 20;
 
     private static final int RESTARTS_AT = 8;
@@ -44,8 +48,8 @@ public final class Cursors {
     private static final int NODE_MASK = (1 << NUMBER_AT - NODE_AT) - 1;
 
     /**
-     * @param bucket 0 in a hash
-     * @param after null at the beginning of the bucket
+     * @param bucket the bucket that the scan is in; always 0 for HSCAN
+     * @param after the key or field after which the scan continues; null at the beginning of the bucket or hash
      * @param restarts how many times the scan has restarted this bucket
      */
     record Position(int bucket, ByteString after, int restarts) {
@@ -56,7 +60,12 @@ public final class Cursors {
         }
     }
 
-    /** @param scope names the table or hash that is scanned */
+    /**
+     * What the issuing node remembers for a cursor.
+     *
+     * @param scope identifies the table or hash that is scanned
+     * @param after the key or field after which the scan continues
+     */
     record Kept(String scope, ByteString after) implements CborMessage {
         static final Kept NOTHING = new Kept("", ByteString.EMPTY);
     }
@@ -71,7 +80,10 @@ public final class Cursors {
     private final Map<Long, Kept> kept = new LinkedHashMap<>();
     private long keptBytes;
 
-    /** Starts at random, so that the cursors of an earlier process are not mistaken for new ones. */
+    /**
+     * The number in the last cursor that was issued. It starts at a random value, so that cursors from before a restart
+     * are not mistaken for new ones.
+     */
     private long lastNumber = ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
 
     Cursors(NodeId self, Supplier<List<NodeId>> nodes, BiFunction<NodeId, Long, CompletionStage<Optional<Kept>>> ask) {
@@ -97,7 +109,7 @@ public final class Cursors {
         });
     }
 
-    /** The cursor of a position; 0 only for {@link Position#START}. */
+    /** Remembers a position, and returns its cursor. The cursor is 0 only for {@link Position#START}. */
     synchronized long keep(String scope, Position position) {
         long cursor = position.restarts << RESTARTS_AT | position.bucket;
         if (position.after != null) {
@@ -110,7 +122,7 @@ public final class Cursors {
         return cursor;
     }
 
-    /** The newest position always stays. */
+    /** Evicts the oldest positions beyond the limits. The newest one is always kept, however large it is. */
     private void forgetOldest() {
         var oldestFirst = kept.values().iterator();
         while (kept.size() > MAX_KEPT || keptBytes > MAX_KEPT_BYTES && kept.size() > 1) {
@@ -126,7 +138,7 @@ public final class Cursors {
     /**
      * The position of a cursor. Fails with a {@link RedisException} if the scan was restarted too often.
      *
-     * @param mayWait if false, no other node is asked, and the result is complete
+     * @param mayWait if false, no other node is asked, and the returned future is already completed
      */
     CompletableFuture<Position> find(String scope, long cursor, boolean mayWait) {
         int bucket = (int) (cursor % KeyHash.BUCKETS);

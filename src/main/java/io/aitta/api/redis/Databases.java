@@ -18,8 +18,9 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Redis's numbered databases. Database 0 is the table {@code default}; 1 to 15 are single-partition tables of these names,
- * which SELECT creates. Together they act as one Redis server, and each other table acts as a server of its own.
+ * Redis's numbered databases. Database 0 is the table {@code default}. Databases 1 to 15 are the single-partition
+ * tables named "1" to "15", which SELECT creates on first use. These 16 tables together act as one Redis server, and
+ * every other table acts as a server of its own.
  */
 final class Databases {
     /** The tables, by the numbers of their databases. */
@@ -27,7 +28,7 @@ final class Databases {
 
     private Databases() {}
 
-    /** 0 for a table that is not a numbered database. */
+    /** The database number of a table; 0 for a table that is not a numbered database. */
     static int numberOf(String table) {
         return Math.max(0, TABLES.indexOf(table));
     }
@@ -61,7 +62,10 @@ final class Databases {
         request.client.table = table;
     }
 
-    /** Creates the database of a SELECT if it is missing. Anyone who may write to it may do that. */
+    /**
+     * Creates the numbered database that a SELECT names if it is missing, and then replies with {@code then}. Creating
+     * it requires only the permission to write to it.
+     */
     static Plan afterCreating(Request select, Supplier<Reply> then) {
         String table = select.text(1);
         var services = select.services;
@@ -87,7 +91,10 @@ final class Databases {
                 .thenApply(known -> then.get()));
     }
 
-    /** Another node may have created the table a moment ago. */
+    /**
+     * Completes when this node's topology has the table, or at the request deadline. The topology may lag, for example
+     * if another node has only just created the table.
+     */
     private static CompletableFuture<Void> whenKnown(Services services, String table) {
         var known = new CompletableFuture<Void>();
         Runnable check = () -> {
@@ -101,7 +108,10 @@ final class Databases {
                 .thenRun(subscription::close);
     }
 
-    /** The tables that a command on all databases covers: those for which the client has the role. */
+    /**
+     * The tables that a command on all databases, such as FLUSHALL, covers: the existing numbered databases if the
+     * client has selected one, and otherwise only the selected table. Tables for which it lacks the role are left out.
+     */
     static List<TableRoutes> all(Request request, Role role) {
         var routing = request.services.routing().now();
         var client = request.client;
@@ -119,7 +129,10 @@ final class Databases {
         return new Plan.Keyed(steps, replies -> Reply.OK);
     }
 
-    /** The table whose options hold the Redis settings for a table. */
+    /**
+     * The table whose options hold a table's Redis settings: {@code default} for a numbered database, and otherwise the
+     * table itself.
+     */
     static String settingsTableOf(RoutingTable routing, String table) {
         return settingsTableOf(routing::hasTable, table);
     }

@@ -8,7 +8,10 @@ import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
 
-/** HSCAN in pages. It needs the nodes' {@link Cursors}, so it is built on pages of HGETALL and HKEYS. */
+/**
+ * The HSCAN command. Its cursors need the node's {@link Cursors}, which a replica cannot use, so it is implemented here
+ * by reading pages of HGETALL or HKEYS.
+ */
 final class HashScans {
     private static final long DEFAULT_PAGE = 10;
     private static final int LARGEST_PAGE = 10_000;
@@ -31,7 +34,8 @@ final class HashScans {
         if (found.isDone()) {
             return scan(request, options, scope, found.join());
         }
-        // Another node has the position. The page may overlap with pipelined writes, as any page after the first may.
+        // The position must be fetched from another node, so the page is read outside the connection's partition queue.
+        // It may therefore run concurrently with pipelined writes, which is allowed for any page after the first.
         var level = request.client.levelOfKeyReads();
         var pinned = request.in(request.table());
         return new Plan.Async(() -> found.thenApply(from -> scan(pinned, options, scope, from))

@@ -9,8 +9,9 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 /**
- * The invalidations that wait to be written to one connection. They become one message. If the client does not read
- * them, they collapse into the message that invalidates everything, so they never cost it its connection. Thread-safe.
+ * The invalidated keys that wait to be written to one connection, as a single message. If the client does not read and
+ * too many keys accumulate, they are replaced by the message that invalidates everything. So a backlog of invalidations
+ * stays small, and never causes a disconnect. Thread-safe.
  */
 final class Invalidations {
     private static final int MAX_BYTES = 1 << 20;
@@ -20,7 +21,7 @@ final class Invalidations {
     private Reservation memory = Reservation.NONE;
     private Set<ByteString> keys = new LinkedHashSet<>();
     private boolean isEverything;
-    /** Lets the connection poll without the lock. */
+    /** Whether there is anything to send. Volatile, so that the connection can poll without taking the lock. */
     private volatile boolean isPending;
 
     /** @param isSubscribed whether the client has a subscription; asked on the connection's thread */
@@ -41,7 +42,7 @@ final class Invalidations {
             return;
         }
         memory.add(key.size() + KEY_OVERHEAD_BYTES);
-        // The key of a change may share the memory of its whole log entry.
+        // Copy the key, because it may be a view that keeps its whole log entry in memory.
         keys.add(ByteString.copyFrom(key.asReadOnlyByteBuffer()));
         isPending = true;
     }
@@ -52,7 +53,7 @@ final class Invalidations {
         isPending = true;
     }
 
-    /** Removes all as one message; null if there are none. */
+    /** Removes all pending invalidations, and returns them as one message; null if there are none. */
     Reply poll() {
         return isPending ? take() : null;
     }
@@ -66,7 +67,7 @@ final class Invalidations {
                 to.bulk("invalidate");
                 content.write(to);
             } else if (isSubscribed.getAsBoolean()) {
-                // Any other RESP2 client would take the message for a reply.
+                // A RESP2 client gets the message only in subscribed mode. Otherwise it would mistake it for a reply.
                 to.push(3);
                 to.bulk("message");
                 to.bulk(ReservedChannels.INVALIDATIONS);

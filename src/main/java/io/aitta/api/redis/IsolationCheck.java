@@ -5,9 +5,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Disconnects the blocked clients and subscribers of a node that has been cut off from the majority for the request
- * deadline, so that they can fail over. Other clients learn of the outage from their errors, but these would wait for ever.
- * A client that connects during the outage gets a full deadline too. Runs periodically, on one thread at a time.
+ * Disconnects the blocked clients and the subscribers of a node that has been cut off from the majority for longer than
+ * the request deadline, so that they can fail over. Other clients learn of the outage from error replies, but blocked
+ * clients and subscribers would wait forever. A client that connects during the outage is also given a full request
+ * deadline. Runs periodically, on one thread at a time.
  */
 final class IsolationCheck implements Runnable {
     static final Duration INTERVAL = Duration.ofMillis(500);
@@ -16,7 +17,10 @@ final class IsolationCheck implements Runnable {
 
     private final Services services;
 
-    /** For how long every check has found the node cut off. Counts intervals, so that a pause of this node adds nothing. */
+    /**
+     * How long the node has been cut off without interruption. It is a sum of check intervals, not clock time, so that
+     * a pause of this process does not count.
+     */
     private Duration cutOffFor = Duration.ZERO;
 
     IsolationCheck(Services services) {

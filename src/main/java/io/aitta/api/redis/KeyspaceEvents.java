@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 /**
  * A value of Redis's setting {@code notify-keyspace-events}, which decides what is published for a change.
  *
- * @param flags in the order of {@link #FLAGS}, with A expanded
+ * @param flags the setting's characters in the order of {@link #FLAGS}, with A expanded to the classes it stands for
  */
 public record KeyspaceEvents(String flags) {
     static final String SETTING = "notify-keyspace-events";
@@ -28,7 +28,7 @@ public record KeyspaceEvents(String flags) {
     private static final String ALL_CLASSES = "g$lshzxetda";
     private static final String FLAGS = ALL_CLASSES + "nKEm";
 
-    /** Ignores characters that are not flags. */
+    /** Parses a value of the setting, ignoring characters that are not flags. */
     static KeyspaceEvents of(String setting) {
         return new KeyspaceEvents(
                 CharMatcher.anyOf(setting.replace("A", ALL_CLASSES)).retainFrom(FLAGS));
@@ -119,7 +119,7 @@ public record KeyspaceEvents(String flags) {
         };
     }
 
-    /** As CONFIG GET shows it. */
+    /** The setting as CONFIG GET shows it. */
     @Override
     public String toString() {
         return flags.replace(ALL_CLASSES, "A");

@@ -32,9 +32,15 @@ final class KeyspaceNotifications {
     private final Tasks tasks;
     private final Subscriptions subscriptions;
 
-    /** By the id of their first partition, which differs for a table that was created again. */
+    /**
+     * The tables that are followed, by the id of their first partition. That id differs if a table is dropped and
+     * created again.
+     */
     private final Map<PartitionId, Table> tables = new HashMap<>();
-    /** Tables created after this epoch are read from their beginning, since the subscribers are older. */
+    /**
+     * The topology epoch at the last refresh that found subscribers; {@code Long.MAX_VALUE} while there are none. A
+     * table that was created in a later epoch is read from its first write, because the subscriptions predate it.
+     */
     private long subscribedEpoch = Long.MAX_VALUE;
 
     KeyspaceNotifications(RedisServer.NodeServices node, Tasks tasks, Subscriptions subscriptions) {
@@ -43,7 +49,10 @@ final class KeyspaceNotifications {
         this.subscriptions = subscriptions;
     }
 
-    /** Adapts to the topology and the subscriptions. Completes when no later write can be missed. */
+    /**
+     * Starts and stops table feeds to match the current topology and subscriptions. The result completes when all feeds
+     * have started, so that no later write can be missed.
+     */
     synchronized CompletableFuture<Void> refresh() {
         var routing = node.routing().now();
         for (var table : List.copyOf(tables.values())) {
@@ -66,8 +75,9 @@ final class KeyspaceNotifications {
     }
 
     /**
-     * Completes when every reachable node knows this node's topology, and reports the events that it enables. A client may
-     * subscribe through another node than the one through which it has changed the setting.
+     * Completes when every reachable node has this node's topology, and publishes the notifications that it enables.
+     * CONFIG SET waits for this, because a client may change the setting through one node and subscribe through
+     * another.
      *
      * @return fails at the request deadline
      */
@@ -94,7 +104,10 @@ final class KeyspaceNotifications {
                 });
     }
 
-    /** 1 if this node has the epoch in the first argument, and can miss no later event; otherwise 0. */
+    /**
+     * Responds to the query of {@link #awaitAllNodes}: 1 if this node has at least the topology epoch in the first
+     * argument and all its feeds have started; otherwise 0.
+     */
     static RedisReply respond(RedisQueries.Call call) {
         boolean isInEffect = call.services.routing().now().topology().getEpoch() >= call.integer(1)
                 && call.services.notifications().refresh().isDone();

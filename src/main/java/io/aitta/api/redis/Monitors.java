@@ -9,7 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** MONITOR: shows the commands that this node receives to the administrators of their tables. Thread-safe. */
 final class Monitors {
-    /** Longer commands are cut off, since escaping can make them four times as large. */
+    /** The length at which a line is truncated. Escaping can make a command four times as large. */
     private static final int MAX_LINE_CHARS = 64 << 10;
 
     private static final String ESCAPED = "\\\"\n\r\t\007\b";
@@ -40,7 +40,7 @@ final class Monitors {
             if (monitor.may(Role.ADMIN, request.client.table)) {
                 monitor.outbox.push(
                         to -> {
-                            // RESET may have come in between.
+                            // The client may have left monitor mode by RESET since this line was queued.
                             if (contains(monitor)) {
                                 to.status(line);
                             }

@@ -11,12 +11,15 @@ import org.slf4j.LoggerFactory;
 
 /**
  * What other threads send to a connection: published messages, the lines of MONITOR, and the request to disconnect. A
- * message is written after the replies to the commands that began before it arrived, as if the server had one thread.
- * {@link Invalidations} wait for no reply.
+ * message is written after the replies to the commands that began before it arrived, as on a single-threaded server.
+ * {@link Invalidations} are written at once, without waiting for replies.
  */
 final class Outbox {
     private static final Logger LOG = LoggerFactory.getLogger(Outbox.class);
-    /** Redis's default limit for subscribers. The memory budget may disconnect a client earlier. */
+    /**
+     * The backlog at which a client is disconnected, as by default for subscribers in Redis. The memory budget may
+     * disconnect it earlier.
+     */
     private static final int MAX_BYTES = 32 << 20;
 
     private static final int MESSAGE_OVERHEAD_BYTES = 160;
@@ -111,7 +114,7 @@ final class Outbox {
     /**
      * Removes the next message; null if none may be written now.
      *
-     * @param isBlocked whether the client is blocked. Messages do not wait for that reply
+     * @param isBlocked whether the client is in a blocking command, in which case messages do not wait for its reply
      */
     Reply poll(boolean isBlocked) {
         isWakePending.set(false);

@@ -7,8 +7,9 @@ import io.aitta.proto.v1.RedisReply;
 /**
  * A large reply. It is decoded and written a chunk at a time, as the client reads it.
  *
- * @param last has the kind of the reply, and the elements after the packed ones
- * @param chunk the chunk that this instance writes
+ * @param packed the leading elements of the reply, in serialized chunks
+ * @param last has the kind of the reply, and the elements that follow the packed ones
+ * @param chunk the index of the chunk that this instance writes; the number of chunks stands for {@code last}
  */
 record PackedReply(PackedElements packed, RedisReply last, int chunk) implements Reply {
     PackedReply(PackedElements packed, RedisReply last) {

@@ -18,17 +18,23 @@ import java.util.function.Consumer;
  * change: if the binlog no longer has one, the feed stops and says so. Thread-safe.
  */
 final class PartitionFeed {
-    /** As much as one read of the binlog covers. With less, a feed that is behind would read each part repeatedly. */
+    /**
+     * The size of the changes requested at a time, which matches one read of the binlog. With less, a lagging feed
+     * would read each part of the binlog repeatedly.
+     */
     private static final int READ_BYTES = 256 << 10;
 
     private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
-    /** A replica holds a poll for half of this if nothing changes. */
+    /** The deadline of a long poll at the primary. If nothing changes, the primary responds after half this time. */
     private static final Duration PRIMARY_POLL_DEADLINE = Duration.ofMillis(800);
 
     /** Where the changes are read. */
     enum Source {
-        /** At the nearest replica, together with all watchers on this node. An outage looks like a lack of changes. */
+        /**
+         * At the nearest replica, sharing one poll with all watches on this node. An outage cannot be told from an idle
+         * partition.
+         */
         NEAREST,
         /** At the primary, under its lease. That costs messages, but each response proves how current the feed is. */
         PRIMARY
@@ -48,8 +54,8 @@ final class PartitionFeed {
     /**
      * The callbacks run one at a time, and possibly once after {@link #close}.
      *
-     * @param currentAtNanos a time before which no write was acknowledged that the feed will report
-     * @param onGap the next changes are lost. Nothing follows, unless the feed is started again
+     * @param currentAtNanos the initial value of {@link #currentAtNanos()}
+     * @param onGap called if the binlog no longer has the next changes. The feed then stops until it is started again
      */
     PartitionFeed(
             RedisServer.NodeServices node,
@@ -68,7 +74,11 @@ final class PartitionFeed {
         this.onGap = onGap;
     }
 
-    /** No write that was acknowledged before this time is still to be reported. Only {@link Source#PRIMARY} advances it. */
+    /**
+     * The time up to which the feed is known to be complete, on the clock of {@link System#nanoTime()}: no write that
+     * was acknowledged before this time remains to be reported. Once the feed has started, this advances only with
+     * {@link Source#PRIMARY}.
+     */
     long currentAtNanos() {
         return currentAtNanos;
     }
@@ -78,9 +88,10 @@ final class PartitionFeed {
     }
 
     /**
-     * Starts after all writes that are acknowledged already.
+     * Starts the feed at the current end of the log, after all writes that are already acknowledged.
      *
-     * @param onPositioned all later changes will be reported. Gets the slots that the partition owns at that point
+     * @param onPositioned called once the start index is known, from when no change can be missed. It gets the slots
+     *     that the partition owns at that index
      */
     void startNow(Consumer<SlotRange> onPositioned) {
         if (isClosed) {
@@ -113,7 +124,7 @@ final class PartitionFeed {
                             index,
                             KeySpan.ALL,
                             READ_BYTES,
-                            response -> tasks.execute(() -> take(index, response)));
+                            response -> tasks.execute(() -> onResponse(index, response)));
         }
     }
 
@@ -141,7 +152,7 @@ final class PartitionFeed {
                 .thenAccept(reply -> tasks.execute(() -> then.accept(reply)));
     }
 
-    private void take(long after, Response response) {
+    private void onResponse(long after, Response response) {
         if (response instanceof Response.Changed changed) {
             onChanges.accept(changed.changes());
             startAfter(changed.changes().lookedAtTo());

@@ -53,7 +53,7 @@ final class PartitionQueue {
         return group.size() < (next.isRead() ? MAX_READS : MAX_WRITES);
     }
 
-    /** Steps of the group that are still pending begin the next one. */
+    /** Ends the group in progress. Its steps that are still pending go back to the front of the queue. */
     void groupIsDone(List<Step> group) {
         for (Step step : Lists.reverse(group)) {
             if (step.isPending()) {

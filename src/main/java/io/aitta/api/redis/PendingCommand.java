@@ -19,27 +19,30 @@ final class PendingCommand {
     /** Whether the command counts among the node's requests in flight. */
     boolean isInFlight;
 
-    /** The command, if it has passed the checks and was not queued; otherwise null. */
+    /** The command, for INFO commandstats; null if it was rejected before planning, or queued in a transaction. */
     Command running;
 
-    /** Whether CLIENT REPLY has turned its reply off. */
+    /** Whether the reply is suppressed, by CLIENT REPLY or by {@link #abandonPop}. */
     boolean isSilent;
-    /** Whether it has blocked, so that its duration says nothing about the node. */
+    /** Whether the command has blocked. Its duration then depends on other clients, and is not recorded as latency. */
     boolean hasBlocked;
 
-    /** The command if it is a blocking pop, until its reply begins to be written; otherwise null. */
+    /**
+     * The waiter of a blocking pop such as BLPOP, until its reply begins to be written; otherwise null. If the
+     * connection closes before then, the popped elements are put back.
+     */
     Waiter unsentPop;
 
-    /** See {@link Step#holdOutcome}. */
+    /** Charged for outcomes that arrive before the rest of their group of steps: see {@link Step#holdOutcome}. */
     Reservation earlyOutcomes = Reservation.NONE;
 
-    /** See {@link Request#afterReply}. */
+    /** The callbacks to run when the reply is written, taken from {@link Request#afterReply}. */
     List<Runnable> afterReply = List.of();
 
     int stepsLeft;
-    /** Bytes of the outcomes of {@link #plan} so far. */
+    /** The serialized size of the outcomes that the steps of {@link #plan} have returned so far. */
     long outcomeBytes;
-    /** Null until the command is done. */
+    /** The reply, or the part of a large reply that is not written yet; null until the command is done. */
     Reply reply;
 
     PendingCommand(RequestContext context, int protocol, long bytes) {
@@ -48,7 +51,10 @@ final class PendingCommand {
         this.heldBytes = bytes;
     }
 
-    /** If this is a blocking pop whose reply is unsent, drops the reply and puts the elements back. Returns whether it is. */
+    /**
+     * If this is a blocking pop whose reply is unsent, drops the reply, puts any popped elements back, and returns
+     * true. Otherwise returns false.
+     */
     boolean abandonPop() {
         if (unsentPop == null) {
             return false;

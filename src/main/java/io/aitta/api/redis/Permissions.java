@@ -25,7 +25,7 @@ final class Permissions {
     }
 
     /** Authenticates a new client implicitly if no tokens are configured. */
-    void greet(Client client) {
+    void authenticateImplicitly(Client client) {
         client.caller = isOpen() ? protection.access().caller(null) : null;
     }
 
@@ -39,7 +39,10 @@ final class Permissions {
         }
     }
 
-    /** Closes the connection if its token is no longer valid, as Redis does for a deleted user. For any thread. */
+    /**
+     * Closes the connection if its token is no longer valid, as Redis does for a deleted user. Any thread may call
+     * this.
+     */
     void disconnectIfRevoked(Client client) {
         var caller = client.caller;
         if (caller == null || client.outbox.isDisconnected()) {
@@ -123,7 +126,8 @@ final class Permissions {
     }
 
     /**
-     * Counts all requests or none, apart from those that the quota has counted before or that need no role for the table.
+     * Charges requests to a table's quota, either all of them or none. It skips requests that were already charged to
+     * this table, and commands that need neither the read nor the write permission, such as PING.
      *
      * @throws RedisException if the table's quota is exhausted
      */

@@ -51,14 +51,15 @@ final class Pipeline {
     /** The heap size of {@link #runs}. */
     private long heldBytes;
     /** Whether a command is running that must not overlap with others. */
-    private boolean isAlone;
-    /** Whether only the first chunks of a large reply are written, so that no message may come next. */
+    private boolean isExclusive;
+    /** Whether a large reply is partly written. No message from the outbox may be written until it is complete. */
     private boolean isInsideReply;
 
     /**
-     * @param memory is charged for a command before it is planned. The owner keeps it in line with {@link #heldBytes}
+     * @param memory is charged for each command before it is planned. The connection later resizes it to account for
+     *     {@link #heldBytes}
      * @param later runs a task in a later turn of the connection
-     * @param onHeldMore called when outcomes have arrived, before more steps start
+     * @param onHeldMore called when outcomes have increased {@link #heldBytes}, before more steps start
      */
     Pipeline(
             CommandDispatcher dispatch,
@@ -92,12 +93,16 @@ final class Pipeline {
         return heldBytes;
     }
 
-    /** @param unsentBytes of the replies that are written but not sent */
+    /**
+     * Whether another command may begin.
+     *
+     * @param unsentBytes the size of the replies that are encoded but not yet passed to the socket
+     */
     boolean takesCommands(int unsentBytes) {
-        return !isAlone && window.isOpen(runs.size(), heldBytes + unsentBytes);
+        return !isExclusive && window.isOpen(runs.size(), heldBytes + unsentBytes);
     }
 
-    /** Whether {@link #beginSteps} has left steps until more replies are written. */
+    /** Whether {@link #beginSteps()} has paused steps until more replies are written. */
     boolean hasPausedSteps() {
         return !ready.isEmpty();
     }
@@ -105,8 +110,8 @@ final class Pipeline {
     /** Whether a request must wait until the replies to all earlier commands are written. */
     boolean mustDrainBefore(Request request) {
         // Exclusive commands can have large replies that the window cannot estimate, so each reply is written before
-        // the next is built.
-        return (dispatch.isAlone(request) || dispatch.awaitsEarlierCommands(request)) && !runs.isEmpty()
+        // the next is built. New routes also wait for the queued steps: see Client.routes.
+        return (dispatch.isExclusive(request) || dispatch.awaitsEarlierCommands(request)) && !runs.isEmpty()
                 || services.routing().now() != client.routes && !queues.isEmpty();
     }
 
@@ -115,14 +120,14 @@ final class Pipeline {
         if (!admission.tryEnter(!runs.isEmpty())) {
             return false;
         }
-        isAlone = dispatch.isAlone(request);
+        isExclusive = dispatch.isExclusive(request);
         if (queues.isEmpty()) {
             client.routes = services.routing().now();
         }
         return true;
     }
 
-    /** Adds a reply that belongs to no command. */
+    /** Adds a reply that belongs to no command, such as the error for a protocol violation. */
     void addReply(Reply reply) {
         var run = new PendingCommand(null, client.protocol, 0);
         run.reply = reply;
@@ -134,11 +139,14 @@ final class Pipeline {
         return !runs.isEmpty() && runs.getLast().abandonPop();
     }
 
-    /** Commands in progress continue, but their replies are dropped. The elements of blocking pops are put back. */
+    /**
+     * Called when the connection closes. Steps that were already sent continue, but their replies are dropped. Elements
+     * that blocking pops have taken are put back.
+     */
     void close() {
         runs.forEach(run -> {
             run.abandonPop();
-            leave(run);
+            releasePermit(run);
             run.plan = null;
         });
         runs.clear();
@@ -152,10 +160,12 @@ final class Pipeline {
         RequestContext context = dispatch.context(request);
         boolean isLarge = request.byteCount > SizeLimits.MESSAGE;
         if (isLarge) {
-            // The reader takes no large request from a client that has yet to authenticate.
+            // RequestReader rejects large requests from unauthenticated clients, so this client has authenticated.
+            // Record that before the request is charged.
             account.authenticated();
         }
-        // A write is held twice: as arguments, and encoded. For a small one the overhead covers that.
+        // A write is in memory twice: as arguments, and as an encoded operation. For a small request, the overhead per
+        // argument covers the second copy.
         long bytes = (isLarge ? 2L : 1L) * request.byteCount
                 + request.script.getSerializedSize()
                 + (long) ARGUMENT_OVERHEAD_BYTES * request.size();
@@ -195,7 +205,7 @@ final class Pipeline {
         } else if (plan instanceof Plan.Async async) {
             await(run, async.work());
         } else if (plan instanceof Waiter waiter) {
-            leave(run);
+            releasePermit(run);
             if (waiter.request.command.right() == Command.Right.WRITE) {
                 client.beginWrite();
             }
@@ -257,7 +267,7 @@ final class Pipeline {
             ready.addAll(paused);
             // These commands are now blocked on their client. Release their permits, so that other clients can be
             // admitted.
-            runs.forEach(this::leave);
+            runs.forEach(this::releasePermit);
         }
     }
 
@@ -279,12 +289,13 @@ final class Pipeline {
                 ? CompletableFuture.<Void>completedFuture(null)
                 : services.steps().runFirst(wanted, client.levelOfKeyReads(), services.deadline());
         if (!running.isDone()) {
-            running.thenRun(() -> later.execute(() -> take(partition, group)));
+            running.thenRun(() -> later.execute(() -> onGroupDone(partition, group)));
         } else if (group.get(group.size() - 1).isPending()) {
-            // Local reads have used up their turn, so other connections run first.
-            later.execute(() -> take(partition, group));
+            // Only the first reads of the group were served, because they were slow or large. Continue in a later turn,
+            // so that other connections run first.
+            later.execute(() -> onGroupDone(partition, group));
         } else {
-            take(partition, group);
+            onGroupDone(partition, group);
         }
     }
 
@@ -299,7 +310,7 @@ final class Pipeline {
         return step.error == null;
     }
 
-    private void take(PartitionId partition, List<Step> group) {
+    private void onGroupDone(PartitionId partition, List<Step> group) {
         var queue = queues.get(partition);
         queue.groupIsDone(group);
         for (Step step : group) {
@@ -332,7 +343,8 @@ final class Pipeline {
 
     private void finish(PendingCommand run) {
         try {
-            // A script may have published before it failed, so this comes first.
+            // Call this before next(), which throws if a step has failed: a script may have published messages before
+            // it failed.
             var published = run.plan.delivered(services.node().pubSub().committed());
             var invalidated = services.tracking().invalidated(client, run.plan.steps());
             var following = run.plan.next();
@@ -376,11 +388,11 @@ final class Pipeline {
         run.reply = run.isSilent ? Reply.NONE : reply;
         run.earlyOutcomes.close();
         run.plan = null;
-        isAlone = false;
-        leave(run);
+        isExclusive = false;
+        releasePermit(run);
     }
 
-    private void leave(PendingCommand run) {
+    private void releasePermit(PendingCommand run) {
         if (run.isInFlight) {
             run.isInFlight = false;
             admission.leave();
@@ -396,7 +408,7 @@ final class Pipeline {
         var run = runs.peek();
         var reply = run.reply;
         run.unsentPop = null;
-        writer.protocolIs(run.protocol);
+        writer.setProtocol(run.protocol);
         var rest = reply.rest();
         isInsideReply = rest != null;
         if (isInsideReply) {

@@ -13,7 +13,8 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
     /**
      * Reads and writes of keys. Steps in different partitions run concurrently, those in one partition in order.
      *
-     * @param then builds the reply, or a plan for further work, from the replies of the steps, none of them an error
+     * @param then builds the reply, or a plan for further work, from the replies of the steps. It is not called if a
+     *     step has failed
      */
     record Keyed(List<Step> steps, Function<List<RedisReply>, Plan> then) implements Plan {
         /** Completes when the messages that the steps have published are delivered; null if there are none. */
@@ -41,8 +42,6 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
         }
     }
 
-    /**
-     * Any other asynchronous work. {@link Command#alone} decides whether other commands may overlap with it.
-     */
+    /** Any other asynchronous work. {@link Command#exclusive} decides whether other commands may overlap with it. */
     record Async(Supplier<CompletionStage<Reply>> work) implements Plan {}
 }

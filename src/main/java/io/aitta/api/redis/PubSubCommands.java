@@ -19,7 +19,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** Publish and subscribe. Every message goes to every node, so a subscription is local; other nodes only count it. */
+/**
+ * The pub/sub commands. Every message is broadcast to every node, so a subscription exists only on its client's node.
+ * Other nodes know only the number of subscribers.
+ */
 final class PubSubCommands {
     private PubSubCommands() {}
 
@@ -29,7 +32,8 @@ final class PubSubCommands {
                 .setTable(request.client.table)
                 .setPublication(Publications.of(
                         request, request.client.table, request.services.limits().valueBytes()));
-        // Now, because a transaction sends its messages after the commit, when it can no longer be rejected.
+        // Check the capacity while planning. In a transaction the message is sent after the commit, when it is too late
+        // to reject the command.
         request.services.node().broadcaster().requireCapacity();
         return new Plan.Async(() -> send(request, message));
     }
@@ -38,7 +42,7 @@ final class PubSubCommands {
         return request.services.node().broadcaster().send(message.build()).thenApply(Reply::integer);
     }
 
-    /** Confirms the subscriptions when no later message can be missed. */
+    /** Subscribes the client. The confirmations are sent only once no later message can be missed. */
     static Plan subscribe(Request request, Kind kind) {
         var services = request.services;
         request.from(1).forEach(Publications::channel);
@@ -62,7 +66,7 @@ final class PubSubCommands {
                     .anyMatch(subscription -> subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX))) {
                 ready = ready.thenCompose(joined -> services.notifications().refresh());
             }
-            // An error reply would leave the client unaware of its subscriptions.
+            // On a timeout, disconnect the client. The subscriptions already exist, so an error reply would mislead it.
             return ready.orTimeout(services.node().deadline().toMillis(), TimeUnit.MILLISECONDS)
                     .handle((done, timeout) -> {
                         if (timeout != null) {
@@ -73,7 +77,7 @@ final class PubSubCommands {
         });
     }
 
-    /** Which tables the client may read now, among them the numbered databases that do not exist yet. */
+    /** Describes which tables the client may read now, including numbered databases that do not exist yet. */
     static Subscriber readerOf(Request request) {
         var reader = Subscriber.newBuilder();
         try {
@@ -152,8 +156,9 @@ final class PubSubCommands {
     }
 
     /**
-     * The names of this node's subscriptions, for CHANNELS, SHARDCHANNELS or NUMPAT. Only the literal prefix of a
-     * pattern is compared here, because a slow pattern would delay the messages of all nodes.
+     * The channels or patterns that have subscribers on this node, for CHANNELS, SHARDCHANNELS or NUMPAT. Only the
+     * literal prefix of the request's pattern is compared here. This runs on the thread that delivers broadcasts, where
+     * a slow pattern would delay the messages of all nodes. The client's node applies the full pattern.
      */
     static RedisReply respond(Call call) {
         var kind =

@@ -51,15 +51,16 @@ final class RedisQueries {
     }
 
     /**
-     * Whether a command describes only the node that receives it. That is so in Redis Cluster, whose clients ask every
-     * node and add up the replies.
+     * Whether a command should describe only the node that receives it. This applies to a table that presents itself as
+     * a Redis Cluster, because cluster clients ask every node and combine the replies themselves.
      */
     static boolean isPerNode(Request request) {
         return ReplicationView.of(request).isCluster();
     }
 
     /**
-     * Plans a command whose permissions are checked.
+     * Plans a command that runs on all nodes, or only on this one if {@link #isPerNode} applies or queries are not
+     * enabled yet. The caller must have checked the client's permissions.
      *
      * @param merge builds the reply from the responses, of which the first is that of this node
      */
@@ -73,7 +74,7 @@ final class RedisQueries {
         });
     }
 
-    /** @param arguments those after the name of the request's command */
+    /** @param arguments the arguments of the query, which follow the name of the request's command */
     static RedisQuery query(Request request, List<ByteString> arguments) {
         return RedisQuery.newBuilder()
                 .setOrigin(request.services.node().self().value())

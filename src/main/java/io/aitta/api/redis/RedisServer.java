@@ -61,7 +61,7 @@ public final class RedisServer {
         SENTINEL("--sentinel-port"),
         EXTERNAL_SENTINEL("aitta.sentinel.external-listener");
 
-        /** How to choose another port, for error messages. */
+        /** The option or setting that configures this port, for error messages. */
         final String setting;
 
         Port(String setting) {
@@ -190,7 +190,12 @@ public final class RedisServer {
         }
     }
 
-    /** What the connections of the Redis ports share, or those of the Sentinel ports. */
+    /**
+     * What the internal and external port of one kind, Redis or Sentinel, share when they accept connections.
+     *
+     * @param followerReads whether connections start as if after READONLY when this node is outside the cluster's voter
+     *     zones
+     */
     private record Listener(
             Sockets sockets,
             String host,
@@ -202,7 +207,7 @@ public final class RedisServer {
         /**
          * Opens a port, and adds it to {@code bindings}.
          *
-         * @param number absent: the port stays closed
+         * @param number the port number; if it is empty, no port is opened
          * @param isExternal see {@link Client#isExternal}
          */
         CompletionStage<Void> bind(
@@ -234,7 +239,7 @@ public final class RedisServer {
             int connectionBytes = CONNECTION_BYTES + (protection.tls().isPresent() ? Tls.CONNECTION_BYTES : 0);
             var client = services.clients()
                     .connect(text(channel.remoteAddress()), text(channel.localAddress()), isExternal, isSentinel);
-            services.permissions().greet(client);
+            services.permissions().authenticateImplicitly(client);
             String self = services.node().self().value();
             if (followerReads && !services.routing().now().isInVoterZones(self, PartitionId.META.table())) {
                 client.readLevel = ReadLevel.EVENTUAL;
@@ -254,7 +259,7 @@ public final class RedisServer {
         }
     }
 
-    /** Tells a client that the node has too many, and closes its connection. */
+    /** Tells a client that the node has reached its connection limit, and closes the connection. */
     private static final class RejectionHandler extends ChannelInboundHandlerAdapter {
         @Override
         public void channelActive(ChannelHandlerContext context) {

@@ -8,16 +8,20 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Presents a table as a Redis master with replicas. SENTINEL, ROLE, HELLO and INFO all use it, because clients verify
- * Sentinel's reply with the others. The numbered databases are one server, that of {@code default}.
+ * Presents a table as a Redis master with replicas. SENTINEL, ROLE, HELLO and INFO all use this view, because clients
+ * check Sentinel's reply against the other three. All numbered databases share the view of {@code default}.
  *
- * @param master null if there is no such table, or none of its voters can be reached
- * @param replicas the reachable ones; none if all nodes are masters
- * @param allAreMasters true for a sharded table, and in the Redis mode standalone
+ * @param master the node shown as the master; null if there is no such table, or none of its voters is reachable
+ * @param replicas the other reachable nodes that have a replica; empty if all nodes are masters
+ * @param allAreMasters whether every node calls itself a master: true for a sharded table, and in the Redis mode
+ *     standalone
  * @param isCluster whether the table presents itself as a Redis Cluster
  */
 record ReplicationView(Member master, List<Member> replicas, boolean allAreMasters, boolean isCluster) {
-    /** Offsets are not reported, but Lettuce does not read from a replica whose offset is 0. */
+    /**
+     * The constant that is reported as every replication offset. It is not 0, because the Lettuce client does not read
+     * from a replica with offset 0.
+     */
     static final int OFFSET = 1;
 
     /** @param isExternal see {@link Client#isExternal} */
@@ -45,15 +49,15 @@ record ReplicationView(Member master, List<Member> replicas, boolean allAreMaste
     }
 
     /**
-     * The view for the client of a request, which is taken to be near this node. It leaves out the replicas of other regions:
-     * clients read from any listed replica, and some WAIT for all of them.
+     * The view for the client of a request, which is assumed to be near this node. It leaves out replicas in other
+     * regions, because clients read from any listed replica, and some clients WAIT for all of them.
      */
     static ReplicationView of(Request request, RoutingTable routing, String table) {
         return of(routing, table, request.client.isExternal)
                 .nearTo(request.services.node().self().value(), routing, Databases.settingsTableOf(routing, table));
     }
 
-    /** A node whose region has no replica lists those of the voters' zones. */
+    /** Keeps only the replicas near a node. If there are none, it keeps those in the table's voter zones instead. */
     ReplicationView nearTo(String node, RoutingTable routing, String table) {
         var near = replicas.stream()
                 .filter(replica -> routing.areNear(node, replica.id(), table))
@@ -87,7 +91,7 @@ record ReplicationView(Member master, List<Member> replicas, boolean allAreMaste
         return Reply.of(List.of("master", OFFSET, replicas));
     }
 
-    /** The section of INFO. */
+    /** The Replication section of INFO. */
     Map<String, Object> info(Request request) {
         var lines = new LinkedHashMap<String, Object>();
         if (isReplica(request)) {

@@ -26,12 +26,12 @@ non-sealed interface Reply extends Plan {
 
     void write(ReplyWriter to);
 
-    /** What must be written directly after this; null if the reply is complete. */
+    /** The next part of a large reply, which must be written directly after this part; null if this is the last. */
     default Reply rest() {
         return null;
     }
 
-    /** Several replies to one command. */
+    /** Several top-level replies to one command, such as the confirmations of SUBSCRIBE. */
     static Reply sequence(List<Reply> replies) {
         return to -> replies.forEach(reply -> reply.write(to));
     }

@@ -20,16 +20,20 @@ final class ReplyWriter {
     /** A larger buffer is released when it is empty, because most connections are idle most of the time. */
     private static final int LARGEST_KEPT_BYTES = 16 << 10;
 
-    /** Larger texts are not copied, and the buffer does not grow beyond this size. */
+    /**
+     * A larger string is queued in {@link #pieces} without being copied. Once the buffer holds this much, its content
+     * is moved there too, instead of growing the buffer further.
+     */
     private static final int PIECE_BYTES = 128 << 10;
 
     private final Reservation memory;
     private final Consumer<String> errors;
 
-    /** The output before that in the buffer. */
+    /** Encoded output that precedes the content of {@link #buffer}, oldest first. */
     private final ArrayDeque<ByteString> pieces = new ArrayDeque<>(1);
 
     private int piecesBytes;
+    /** The number of bytes of the first piece that {@link #take} has already returned. */
     private int takenOfFirst;
 
     private byte[] buffer = new byte[FIRST_BUFFER_BYTES];
@@ -49,11 +53,11 @@ final class ReplyWriter {
     }
 
     /** @param version the protocol version of the next replies: 2 or 3 */
-    void protocolIs(int version) {
+    void setProtocol(int version) {
         protocol = version;
     }
 
-    /** Whether a client can tell messages from replies. */
+    /** Whether the protocol has push messages (RESP3), which a client can tell from replies. */
     boolean hasPushes() {
         return protocol >= 3;
     }
@@ -198,7 +202,7 @@ final class ReplyWriter {
         bulk(ByteString.copyFromUtf8(text));
     }
 
-    /** Human-readable text. */
+    /** Writes human-readable text: a verbatim string in RESP3, and a bulk string in RESP2. */
     void verbatim(String text) {
         if (protocol < 3) {
             bulk(text);

@@ -22,29 +22,32 @@ final class Request extends Arguments {
     /** The approximate size of the request in memory. */
     final int byteCount;
 
-    /** What must complete before the command starts; null for most. See {@link ScriptCommands}. */
+    /**
+     * For a script command, the lookup or storing of its script, which must complete before the command starts and
+     * yields its handler. Null for other commands. See {@link ScriptCommands#prepare}.
+     */
     CompletableFuture<Command.Handler> prepared;
 
-    /** The script of a prepared EVAL or EVALSHA, which also takes memory; otherwise empty. */
+    /** The script of a prepared EVAL or EVALSHA, whose size is charged with the request; otherwise an empty script. */
     Script script = Script.getDefaultInstance();
 
-    /** Why the command was rejected instead of being prepared; otherwise null. */
+    /** The permission or quota error that kept a script command from being prepared; otherwise null. */
     RedisException rejection;
 
-    /** The table whose quota has counted this request; null if none has. */
+    /** The table to whose quota this request was charged; null if it has not been charged. */
     String countedFor;
 
-    /** Whether it is part of a transaction. */
+    /** Whether the request was queued in a transaction. */
     boolean isQueued;
 
-    /** Whether it has passed the checks of {@link CommandDispatcher#plan}, and was not queued. */
+    /** Whether the request has passed the checks of {@link CommandDispatcher#plan}, and was not queued by MULTI. */
     boolean isAdmitted;
 
-    /** What to do when its reply is written. */
+    /** The callbacks to run when the request's reply is written. */
     List<Runnable> afterReply = List.of();
 
     private final List<byte[]> arguments;
-    /** Looked up lazily. */
+    /** The routes of the request's table; null until {@link #table()} is first called. */
     private TableRoutes table;
 
     Request(Command command, Client client, Services services, List<byte[]> arguments) {
@@ -82,8 +85,8 @@ final class Request extends Arguments {
     }
 
     /**
-     * The table that was selected when the command was planned. Later steps of the command use the same one: the client
-     * may have selected another table since then, and only the first one was checked for permission.
+     * The table that was selected when the command was planned. Later steps of the command use the same table: the
+     * client may have selected another since then, but the permission was checked only for this one.
      */
     TableRoutes table() {
         if (table == null) {
@@ -113,7 +116,7 @@ final class Request extends Arguments {
     }
 
     /** Checks the size of an atomic operation. */
-    void requireFitting(MessageLite operation) {
+    void requireRequestFits(MessageLite operation) {
         if (operation.getSerializedSize() > services.limits().requestBytes()) {
             throw RedisException.tooLarge("atomic request", services.limits().requestBytes());
         }

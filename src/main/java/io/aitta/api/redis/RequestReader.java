@@ -30,7 +30,7 @@ final class RequestReader {
     private int end;
     /** The number of arguments still to be read for the current request; 0 between requests. */
     private int missing;
-    /** Bytes of the argument that is being read; -1 if not known yet. */
+    /** The length of the argument that is being read; -1 until its length prefix has arrived. */
     private int length = -1;
 
     private List<byte[]> arguments = new ArrayList<>();
@@ -68,7 +68,7 @@ final class RequestReader {
         end += bytes.length;
     }
 
-    /** Doubles the buffer, but not far beyond the end of a large argument. */
+    /** The next size of the buffer: twice the current size, but not much more than a large argument needs. */
     private int grownBytes() {
         return length > LARGEST_KEPT_BYTES
                 ? Math.min(2 * buffer.length, length + 2 * LARGEST_KEPT_BYTES)
@@ -167,14 +167,14 @@ final class RequestReader {
         if (buffer[start] != '$') {
             throw new ProtocolException("expected '$', got '" + shown(buffer[start]) + "'");
         }
-        long said = number(start + 1, lineEnd, "invalid bulk length");
-        if (said < 0 || said > maxBytes - requestBytes) {
+        long declaredLength = number(start + 1, lineEnd, "invalid bulk length");
+        if (declaredLength < 0 || declaredLength > maxBytes - requestBytes) {
             throw new ProtocolException("invalid bulk length");
         }
-        if (!isAuthenticated && said > MAX_UNAUTHENTICATED_BYTES) {
+        if (!isAuthenticated && declaredLength > MAX_UNAUTHENTICATED_BYTES) {
             throw new ProtocolException("unauthenticated bulk length");
         }
-        length = (int) said;
+        length = (int) declaredLength;
         requestBytes = Math.min(maxBytes, requestBytes + length + ARGUMENT_OVERHEAD);
         start = lineEnd + 2;
         return true;

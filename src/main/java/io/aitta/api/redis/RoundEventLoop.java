@@ -44,7 +44,7 @@ final class RoundEventLoop extends AbstractScheduledEventExecutor implements IoE
     private final IoHandler io;
     private final RoundExecutor rounds;
 
-    /** Null between polls. */
+    /** The thread that is polling for I/O, and so counts as in the event loop; null between polls. */
     private volatile Thread pollingThread;
 
     private volatile boolean isShuttingDown;
@@ -75,7 +75,10 @@ final class RoundEventLoop extends AbstractScheduledEventExecutor implements IoE
         }
     }
 
-    /** A poll that begins later checks for tasks before it waits, so the usual case needs no system call. */
+    /**
+     * Wakes the selector if a poll is in progress. A poll that begins later checks for tasks before it waits, so the
+     * usual case needs no system call.
+     */
     private void interruptPoll() {
         if (pollingThread != null) {
             io.wakeup();

@@ -33,7 +33,7 @@ final class ScanCommands {
     private static final int PAGE_BYTES = 512 << 10;
     /** The maximum number of pages that one SCAN reads. Its reply may therefore have a cursor but no keys. */
     private static final int MAX_PAGES = 64;
-    /** The number of keys that RANDOMKEY reads. In a table that has fewer, it chooses uniformly. */
+    /** The number of keys that RANDOMKEY samples. In a table with fewer keys, its choice is uniform. */
     private static final int RANDOM_ROWS = 128;
 
     private static final int KEY_OVERHEAD_BYTES = 56;
@@ -53,7 +53,10 @@ final class ScanCommands {
                 ReadFreshness.at(level));
     }
 
-    /** The keys that can match a pattern. Those that exist during the whole scan are found, others may be missed. */
+    /**
+     * Returns a scan of the keys that start with the pattern's literal prefix. It finds every key that exists during
+     * the whole scan, and may miss keys that are created or deleted meanwhile.
+     */
     private static TableScan candidates(Request request, Glob pattern, Position from) {
         var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
         return TableScan.ofKeys(reader(request, request.client.readLevel), span, from.bucket(), from.after());
@@ -140,8 +143,9 @@ final class ScanCommands {
     }
 
     /**
-     * Chooses among the first {@link #RANDOM_ROWS} keys from a random bucket on, wrapping around. If the chosen key's
-     * bucket has further keys, the store seeks a random one of that bucket instead.
+     * Picks the key for RANDOMKEY. It samples up to {@link #RANDOM_ROWS} keys, starting at a random bucket and wrapping
+     * around, and chooses one of them. If the sample may cover only part of the chosen key's bucket, the store seeks to
+     * a random key of that bucket instead, so that the bucket's later keys can be chosen too.
      */
     private static final class KeySample {
         private final Request request;
@@ -178,7 +182,7 @@ final class ScanCommands {
             }
         }
 
-        /** The result is null if the table is empty. */
+        /** Chooses the key once the sample is complete. The result is null if the table is empty. */
         CompletionStage<ByteString> choose() {
             if (keys.isEmpty()) {
                 return CompletableFuture.completedFuture(null);

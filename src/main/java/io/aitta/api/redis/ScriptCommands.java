@@ -11,8 +11,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
 /**
- * EVAL, its variants, and SCRIPT. Their work with the {@link ScriptRegistry} is done before they start or are queued,
- * while later commands of the connection wait. So a script keeps its place in a pipeline or transaction.
+ * EVAL, its variants, and SCRIPT. These commands look up or store scripts in the {@link ScriptRegistry} before they
+ * start or are queued, and the connection's later commands wait meanwhile. So a script keeps its place in a pipeline or
+ * transaction.
  */
 final class ScriptCommands {
     private static final int MAX_SHAS = 1_000;
@@ -30,7 +31,12 @@ final class ScriptCommands {
 
     private ScriptCommands() {}
 
-    /** Starts the work that a request must wait for. Returns null if there is none. */
+    /**
+     * Starts the lookup or storing of scripts that a request must wait for.
+     *
+     * @return completes with the handler that plans the command; null if the request is not a script command, or will
+     *     be rejected for its arity, permissions or quota
+     */
     static CompletableFuture<Command.Handler> prepare(Request request) {
         String name = request.command.name();
         if (!request.command.usesScripts() || !request.command.takes(request.size())) {

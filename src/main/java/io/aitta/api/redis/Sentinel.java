@@ -17,11 +17,12 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Lets clients use this node as a Redis Sentinel. It monitors and elects nothing: it reports what the topology says. A
- * master name is a table. Any token may ask, as it may for the topology.
+ * Lets clients use this node as a Redis Sentinel. It does no monitoring and holds no elections: it reports what the
+ * topology says. Each table is a master name. Any valid token may query it, just as any token may read the topology.
  *
- * <p>The Sentinel port and the Redis port both respond to SENTINEL. Each lists the other nodes' ports of its own kind, so a
- * client is never sent to a port that its firewall does not know. Thread-safe.
+ * <p>The Sentinel port and the Redis port both respond to SENTINEL. The Sentinel port lists the other nodes' Sentinel
+ * ports as its fellow Sentinels, and the Redis port lists their Redis ports. So a client is never sent to a port that
+ * its firewall may block. Thread-safe.
  */
 final class Sentinel {
     /** The mode and the role that the Sentinel port reports. */
@@ -37,7 +38,7 @@ final class Sentinel {
     /** The last known master of each name. */
     private final Map<Audience, Member> announced = new HashMap<>();
 
-    /** @param subscriptions those of each kind of port */
+    /** @param subscriptions the subscriptions of the Redis port and those of the Sentinel port */
     Sentinel(Routing tables, List<Subscriptions> subscriptions) {
         this.tables = tables;
         this.subscriptions = subscriptions;
@@ -84,7 +85,7 @@ final class Sentinel {
         return Reply.lazy(() -> Reply.of(List.of(MODE, names(routing).toList())));
     }
 
-    /** The section of INFO on the Sentinel port. */
+    /** The Sentinel section of INFO, which only the Sentinel port has. */
     static Map<String, Object> info(Request request) {
         var routing = request.services.routing().now();
         long sentinels = others(request, routing).count() + 1;
@@ -155,7 +156,7 @@ final class Sentinel {
         };
     }
 
-    /** The master that the request names. */
+    /** The view of the master name in the request. Throws if there is no such table, or no reachable voter. */
     private static ReplicationView view(Request request, RoutingTable routing) {
         ServerCommands.requireSize(request, 3);
         String table = tableOf(request.text(2));
@@ -169,7 +170,10 @@ final class Sentinel {
         return view;
     }
 
-    /** What a node that is cut off knows is probably stale. The error makes clients ask the next node. */
+    /**
+     * Throws if this node is cut off, because its topology is then probably stale. The error makes clients ask the next
+     * Sentinel.
+     */
     private static void requireMajority(RoutingTable routing) {
         if (routing.isCutOff()) {
             throw new RedisException("NOQUORUM this node does not reach a majority of the nodes; ask another one");
@@ -219,7 +223,10 @@ final class Sentinel {
         return fields;
     }
 
-    /** Transfers the primary of the partition with slot 0. As in Redis, OK does not promise that it is complete. */
+    /**
+     * SENTINEL FAILOVER: transfers the primary of the partition that owns slot 0 to another voter. As in Redis, OK does
+     * not promise that the transfer is complete.
+     */
     private static Plan failover(Request request, RoutingTable routing) {
         var services = request.services;
         var master = view(request, routing).master();

@@ -52,7 +52,7 @@ final class ServerCommands {
                                 .orElse(Reply.NIL_ARRAY))
                         .toList());
             case "GETKEYS" -> keysOf(request, commands);
-            // Aitta has no such documentation. redis-cli works without it, but shows no hints.
+            // Aitta has no command documentation to return. redis-cli works without it, but shows no hints.
             case "DOCS" -> Reply.of(Map.of());
             default -> throw request.unknownSubcommand();
         };
@@ -88,7 +88,7 @@ final class ServerCommands {
         var flags = command.flags().stream().map(Reply::status).toList();
         var keys = command.keys();
         int step = keys.first() == 0 ? 0 : keys.step();
-        // ACL categories, tips, key specifications and subcommands.
+        // The last four elements are empty: ACL categories, tips, key specifications and subcommands.
         var none = List.of();
         return Reply.of(List.of(
                 command.name(), command.arity(), flags, keys.first(), keys.last(), step, none, none, none, none));
@@ -127,7 +127,7 @@ final class ServerCommands {
                     throw request.wrongSubcommandArity();
                 }
                 var settings = settings(request);
-                // One pattern at a time, since a compiled one is 80 times as large as its text.
+                // Compile one pattern at a time, because a compiled pattern is 80 times as large as its text.
                 var names = request.from(2).stream()
                         .map(pattern -> new Glob(
                                 pattern.toStringUtf8().toLowerCase(Locale.ROOT).getBytes(StandardCharsets.UTF_8)))
@@ -151,7 +151,10 @@ final class ServerCommands {
         }
     }
 
-    /** Only keyspace notifications and the slow log can be changed. Any other setting accepts the value that it has. */
+    /**
+     * CONFIG SET. Only the settings of keyspace notifications and of the slow log can be changed. Setting any other
+     * succeeds only if the new value equals the current one.
+     */
     private static Plan setConfig(Request request) {
         if (request.size() < 4 || request.size() % 2 != 0) {
             throw request.wrongSubcommandArity();
@@ -183,7 +186,7 @@ final class ServerCommands {
                 .require(request, caller -> caller.requireEverywhere(io.aitta.security.Role.ADMIN));
     }
 
-    /** Checks a new setting, and returns the change. It lasts until the node stops. */
+    /** Validates a new value of a slow log setting, and returns the action that applies it until the node stops. */
     private static Runnable slowLogChange(Request request, String name, ByteString text) {
         requireNodeAdmin(request);
         var log = request.services.node().metrics().slowLog();
@@ -245,7 +248,7 @@ final class ServerCommands {
         return waitForReplicas(request, 2, replicas -> Reply.of(List.of(1, replicas)));
     }
 
-    /** @param position that of the number of replicas, which the timeout follows */
+    /** @param position the position of the argument with the number of replicas; the timeout is the next argument */
     private static Plan waitForReplicas(Request request, int position, LongFunction<Reply> toReply) {
         long wanted = request.integer(position);
         long timeoutMillis = request.integer(position + 1);

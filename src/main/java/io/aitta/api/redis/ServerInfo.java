@@ -20,10 +20,13 @@ import java.util.stream.IntStream;
 final class ServerInfo {
     private static final Set<String> ALL = Set.of("ALL", "EVERYTHING");
 
-    /** Health checks and connecting clients send INFO, so it does not wait for a failover. */
+    /**
+     * How long INFO waits for the primaries' key counts before it asks any replica. Health checks and connecting
+     * clients send INFO, so it must not wait for a failover.
+     */
     private static final Duration PRIMARY_TIMEOUT = Duration.ofMillis(500);
 
-    /** Charged for each reply, since a transaction may hold thousands. */
+    /** The memory that is charged for each INFO reply, because a transaction may contain thousands of them. */
     private static final int HEAP_BYTES = 16 << 10;
 
     private final Request request;
@@ -150,7 +153,10 @@ final class ServerInfo {
         return all;
     }
 
-    /** Asks the primaries, and then any replicas. An empty database has no line. */
+    /**
+     * Builds a database's line of the Keyspace section, or no line if the database is empty. It asks the primaries for
+     * the counts, and falls back to any replicas.
+     */
     private static CompletionStage<Map<String, String>> keysOf(Request inTable, String name) {
         return ScanCommands.count(inTable, ReadLevel.STRONG, System.nanoTime() + PRIMARY_TIMEOUT.toNanos())
                 .exceptionallyCompose(

@@ -58,12 +58,12 @@ record Services(
         return System.nanoTime() + node.deadline().toNanos();
     }
 
-    /** For one call that starts now. It checks no permissions. */
+    /** The admin API for one call, whose deadline starts now. The caller must check the client's permissions. */
     Admin admin() {
         return node.admin().apply(Call.ofOtherPort(deadline()));
     }
 
-    /** Ends everything that a client waits for or listens to. */
+    /** Ends a client's blocking command, MONITOR, tracking and subscriptions. */
     void release(Client client) {
         Waiter.unblock(client, Reply.NONE);
         monitors.remove(client);

@@ -13,17 +13,21 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * DBSIZE. A partition counts only its first keys by itself, so a larger table is scanned. Dashboards and health checks poll
- * this command, so a node runs one scan of a table at a time, and all callers that arrive meanwhile share the next one.
+ * The DBSIZE command. A partition's count is exact only if it has few keys, so a larger table must be scanned.
+ * Dashboards and health checks poll this command, so a node runs only one scan of a table at a time. All callers that
+ * arrive during a scan share the following scan.
  *
  * <p>The store keeps no count, because every SET would then have to read whether its key exists. So a table that is too
  * large to scan gets an error, unless the operator has chosen estimates. Thread-safe.
  */
 final class SizeCommand {
-    /** More than a scan achieves. A table that it could not count within the deadline is not scanned at all. */
+    /**
+     * An upper bound on the speed of a scan. If a table cannot be counted within the deadline even at this speed,
+     * DBSIZE fails without scanning.
+     */
     private static final long MAX_KEYS_PER_SECOND = 1_000_000;
 
-    /** Likewise. A scan reads the values too, except for the chunks of a large string. */
+    /** The same kind of bound in bytes. A scan reads the values too, except for the chunks of large strings. */
     private static final long MAX_BYTES_PER_SECOND = 1L << 30;
 
     private static final String ADVICE = "DBSIZE counts them all. INFO keyspace has an estimate, and DBSIZE replies"
@@ -66,7 +70,10 @@ final class SizeCommand {
         return total.keys() > MAX_KEYS_PER_SECOND * seconds || scannedBytes > MAX_BYTES_PER_SECOND * seconds;
     }
 
-    /** A scan in progress does not serve a new caller, because it may miss that caller's latest writes. */
+    /**
+     * Returns the result of a scan that starts now, or after the one in progress. A new caller cannot share the scan in
+     * progress, because that scan may miss the caller's latest writes.
+     */
     private CompletableFuture<Long> joinNextScan(PartitionId table, Request request) {
         synchronized (this) {
             if (nextScans.containsKey(table)) {

@@ -113,7 +113,10 @@ final class SlowLogCommands {
                 command.clientName()));
     }
 
-    /** Replies as Redis does by default, with its latency monitor turned off. Exporters ask on every scrape. */
+    /**
+     * The LATENCY command. It replies as Redis does by default, with the latency monitor turned off. It is supported
+     * because metrics exporters send it on every scrape.
+     */
     static Plan latency(Request request) {
         return switch (request.word(1)) {
             case "LATEST", "HISTORY" -> {

@@ -44,7 +44,7 @@ final class Sockets {
     private static final int KEEP_ALIVE_PROBES = 3;
     /** The pause after accepting has failed, usually for lack of file descriptors. */
     private static final int ACCEPT_PAUSE_SECONDS = 1;
-    /** The longest wait for the loops to stop. A loop is late only if all its threads are in slow commands. */
+    /** The longest wait for the event loops to stop. A loop takes long only if all its threads run slow commands. */
     private static final int STOP_TIMEOUT_SECONDS = 2;
 
     private static final ByteBufAllocator HEAP = new HeapAllocator();
@@ -53,13 +53,16 @@ final class Sockets {
 
     private final List<RoundEventLoop> loops;
     private final List<Channel> listeners = new CopyOnWriteArrayList<>();
-    /** Confined to the first loop. */
+    /** The index of the loop that got the last connection, for round-robin assignment. Confined to the first loop. */
     private int nextLoop;
 
-    /** Starts as many loops as the system's dispatcher has workers. They stop with the system at the latest. */
+    /**
+     * Starts as many event loops as the actor system's default dispatcher has threads. The loops stop at
+     * {@link #close}, or else when the actor system terminates.
+     */
     Sockets(ActorSystem<?> system) {
         var classic = (ExtendedActorSystem) system.classicSystem();
-        // The system's threads report fatal errors to it.
+        // Use the actor system's thread factory, whose threads report fatal errors to the actor system.
         var threads = ((MonitorableThreadFactory) classic.threadFactory()).withName(system.name() + "-redis");
         var dispatcher = system.settings().config().getConfig("pekko.actor.default-dispatcher");
         loops = Stream.generate(() -> new RoundEventLoop(threads))

@@ -16,12 +16,15 @@ import java.util.regex.Pattern;
  * reset, and which forget the requests of a dropped table. Thread-safe.
  */
 final class Statistics {
-    /** A script can reply with any text. It must neither fill the memory nor be shown to the clients of other tables. */
+    /**
+     * What counts as an error code in INFO errorstats. A script can return any text as an error, and arbitrary text
+     * must neither fill the memory nor be shown to the clients of other tables.
+     */
     private static final Pattern ERROR_CODE = Pattern.compile("[A-Z_]{1,32}(?= )");
 
     private static final int MAX_ERROR_CODES = 128;
 
-    /** Named as in INFO. */
+    /** The counters of the Stats section. In lower case, their names are the field names in INFO. */
     enum Total {
         TOTAL_CONNECTIONS_RECEIVED,
         TOTAL_COMMANDS_PROCESSED,
@@ -89,7 +92,7 @@ final class Statistics {
         }
     }
 
-    /** Counts a command that has not passed these checks. */
+    /** Counts a command that was rejected before it ran, for example for its arity, permissions or quota. */
     void rejected(Command command) {
         callsOf(command).rejected.increment();
     }

@@ -41,25 +41,28 @@ final class Step {
     final TableRoutes table;
 
     final PartitionId partition;
-    /** The slot of the keys: see {@link io.aitta.api.SlotRule}. */
+    /** The slot of the step's keys, or {@link io.aitta.api.SlotRule#SEVERAL}. */
     private final int slot;
     /** The slots that the partition must own, if the step is for all its keys; otherwise null. */
     private SlotRange allSlots;
 
     final RedisRequest request;
 
-    /** Null if the step writes. */
+    /** The read operation to send; null if the step is a write. */
     final GetOperation read;
 
     /** The command that this step belongs to; set when the command starts. */
     PendingCommand run;
 
-    /** Null if the step is pending or has failed. */
+    /** The step's result; null while the step is pending, or if it has failed with {@link #error} instead. */
     Outcome outcome;
 
     ApiException error;
 
-    /** Where a write is in the logs. After a split that may be in other partitions than planned. */
+    /**
+     * The log positions at which this write was applied; empty for a read. After a split, they may be in other
+     * partitions than the planned {@link #partition}.
+     */
     List<Position> written = List.of();
 
     Step(TableRoutes table, int slot, RedisRequest request, GetOperation read) {
@@ -70,7 +73,9 @@ final class Step {
         this.read = read;
     }
 
-    /** A write to all keys of each partition in a range of slots. */
+    /**
+     * Returns one step for each partition that owns any of the slots. Each step writes to all keys of its partition.
+     */
     static List<Step> forPartitions(TableRoutes table, SlotRange slots, RedisRequest request) {
         return table.partitionsIn(slots)
                 .mapToObj(table::slotsOf)
@@ -100,7 +105,7 @@ final class Step {
         return new Step(newer, slot, request, read);
     }
 
-    void take(GetOutcome found) {
+    void onReadOutcome(GetOutcome found) {
         var read = Outcome.newBuilder()
                 .setRedis(found.getRedis())
                 .setHits(found.getHits())
@@ -108,18 +113,21 @@ final class Step {
         outcome = (found.hasPacked() ? read.setPacked(found.getPacked()) : read).build();
     }
 
-    synchronized void take(Response response) {
+    synchronized void onWriteResponse(Response response) {
         if (response.reply() instanceof WriteReply.Done done) {
             var position = new Position(response.partition(), done.index());
             written = written.isEmpty()
                     ? List.of(position)
                     : Stream.concat(written.stream(), Stream.of(position)).toList();
         }
-        take(response.reply());
+        onWriteReply(response.reply());
     }
 
-    /** A write to all keys gets several replies if its partition has split. If only some fail, its outcome is unknown. */
-    synchronized void take(WriteReply reply) {
+    /**
+     * Stores the reply to a write. A write to all keys, such as FLUSHDB, gets several replies if its partition has
+     * split. If some of them succeed and others fail, the step's outcome is unknown.
+     */
+    synchronized void onWriteReply(WriteReply reply) {
         run.context.setStages(reply);
         if (reply instanceof WriteReply.Done done) {
             outcome = done.decode();
@@ -133,19 +141,25 @@ final class Step {
         }
     }
 
-    /** This step's error, or null. It is not a rejection of the command if another of its steps may have written. */
+    /**
+     * The error to report for the command if this step has failed; otherwise null. If another of the command's steps
+     * may have written, a rejection is reported as an unknown outcome, because the command may have partly run.
+     */
     ApiException errorAmong(List<Step> steps) {
         return error != null && !error.isOutcomeUnknown() && steps.stream().anyMatch(Step::mayHaveWritten)
                 ? ApiException.outcomeUnknown("a part of it has failed: " + error.message(), false)
                 : error;
     }
 
-    /** The heap size of the outcome, which for small elements is twenty times the serialized size. */
+    /** The heap size of the decoded outcome. With small elements, it can be twenty times the serialized size. */
     long outcomeHeapBytes() {
         return outcome == null ? 0 : outcome.getSerializedSize() + Replies.elementBytes(outcome.getRedis());
     }
 
-    /** Charges a large outcome that waits for the rest of its group, and drops it if the connection closes meanwhile. */
+    /**
+     * Charges a large outcome to the memory budget while it waits for the other steps of its group. If the connection
+     * closes meanwhile, the outcome is dropped to free the memory.
+     */
     void holdOutcome() {
         if (outcome != null && outcome.getSerializedSize() > SMALL_OUTCOME_BYTES) {
             run.earlyOutcomes.add(outcomeHeapBytes());

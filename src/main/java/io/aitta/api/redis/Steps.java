@@ -35,7 +35,8 @@ record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
 
     /**
-     * Runs a group of one partition. The last reads stay {@link Step#isPending pending} if the first are slow or large.
+     * Runs a group of steps for one partition. If the first reads are slow or large, the remaining reads are not run,
+     * and stay {@link Step#isPending pending}.
      *
      * @param group only reads, or only writes
      */
@@ -43,7 +44,7 @@ record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
         return group.get(0).isRead() ? read(group, level, deadlineNanos, true, 0) : write(group, deadlineNanos);
     }
 
-    /** Runs reads of any partitions. */
+    /** Runs all these reads, which may be for different partitions. */
     CompletableFuture<Void> readAll(List<Step> steps, ReadLevel level, long deadlineNanos) {
         return CompletableFuture.allOf(
                 steps.stream().collect(Collectors.groupingBy(step -> step.partition)).values().stream()
@@ -57,7 +58,7 @@ record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
         var done = new CompletableFuture<Void>();
         partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, true, response -> {
             var step = group.get(response.position());
-            step.take(response);
+            step.onWriteResponse(response);
             if (group.size() > 1) {
                 step.holdOutcome();
             }
@@ -79,7 +80,7 @@ record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
                 .thenCompose(reply -> {
                     if (reply instanceof GetReply.Found found) {
                         for (int i = 0; i < found.outcomes().size(); i++) {
-                            group.get(i).take(found.outcomes().get(i));
+                            group.get(i).onReadOutcome(found.outcomes().get(i));
                         }
                         return CompletableFuture.completedFuture(null);
                     }

@@ -16,7 +16,9 @@ final class Subscription {
         PATTERN("p"),
         SHARD("s");
 
-        /** Of the words in commands and messages, as in {@code psubscribe} and {@code pmessage}. */
+        /**
+         * The prefix of this kind's command and message names, such as "p" in {@code psubscribe} and {@code pmessage}.
+         */
         final String prefix;
 
         Kind(String prefix) {
@@ -27,12 +29,15 @@ final class Subscription {
     final Client client;
     final Kind kind;
     final ByteString name;
-    /** Null unless the name is a pattern. */
+    /** The compiled {@link #name}; null unless this is a pattern subscription. */
     final Glob pattern;
-    /** As the other nodes know it. */
+    /** The description under which all nodes count this subscription, for the result of PUBLISH in scripts. */
     final Subscriber counted;
 
-    /** Whether the client has been told of the end. Confined to the connection's thread. */
+    /**
+     * Whether the subscription has ended from the client's point of view, so that its queued messages are dropped.
+     * After UNSUBSCRIBE, that is when the confirmation is written. Confined to the connection's thread.
+     */
     boolean hasEnded;
 
     Subscription(Client client, Kind kind, ByteString name, Subscriber reader) {
@@ -50,7 +55,7 @@ final class Subscription {
         return OVERHEAD_BYTES + counted.getSerializedSize() + (pattern == null ? 0 : name.size() * PATTERN_BYTES);
     }
 
-    /** Whether a channel whose name begins with the prefix may match. */
+    /** Whether this subscription could match some channel whose name begins with the prefix. */
     boolean mayMatch(ByteString prefix) {
         var literal = pattern == null ? name : ByteString.copyFrom(pattern.prefix());
         return literal.startsWith(prefix) || pattern != null && prefix.startsWith(literal);

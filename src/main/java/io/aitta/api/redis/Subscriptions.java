@@ -28,12 +28,12 @@ import java.util.stream.Stream;
  * <p>Thread-safe, but only a client's own connection may change its subscriptions.
  */
 final class Subscriptions {
-    /** In place of the table of a message that every client may get. No table has this name. */
+    /** The table name to pass for a message that every client may receive. No real table has this name. */
     static final String NO_TABLE = "";
 
     private final Map<Kind, Map<ByteString, Set<Subscription>>> byName = new EnumMap<>(Kind.class);
     private final AtomicInteger toKeyspace = new AtomicInteger();
-    /** Empty on the Sentinel port, whose subscribers PUBLISH must not count. */
+    /** The cluster-wide subscriber counts; empty on the Sentinel port, whose subscribers PUBLISH must not count. */
     private final Optional<SubscriberCounts> counts;
 
     Subscriptions(SubscriberCounts counts) {
@@ -79,7 +79,7 @@ final class Subscriptions {
         });
     }
 
-    /** Also drops the messages that are not written yet. */
+    /** Removes all subscriptions of a client, and drops their messages that are not written yet. */
     void removeAll(Client client) {
         for (var kind : Kind.values()) {
             for (var subscription : List.copyOf(client.subscriptions(kind).values())) {
@@ -89,7 +89,9 @@ final class Subscriptions {
         }
     }
 
-    /** Completes when the scripts on all nodes count the subscriptions as they are now. */
+    /**
+     * Completes when all connected nodes have this node's current subscriber counts, which PUBLISH in a script uses.
+     */
     CompletableFuture<?> counted() {
         return counts.isPresent() ? counts.get().announced() : CompletableFuture.completedFuture(null);
     }
@@ -102,7 +104,7 @@ final class Subscriptions {
     /**
      * Disconnects the clients that may get notifications of a table.
      *
-     * @return their number
+     * @return the number of clients that were disconnected
      */
     int disconnectFromKeyspace(String table) {
         var prefixes = ReservedChannels.keyspacePrefixes(Databases.labelOf(table));
@@ -117,7 +119,7 @@ final class Subscriptions {
         return clients.size();
     }
 
-    /** Returns the number of receivers. */
+    /** Delivers a message to this node's subscribers, and returns the number of subscriptions that got it. */
     int deliver(String table, Publication message) {
         return deliver(table, message, client -> true);
     }
@@ -138,7 +140,10 @@ final class Subscriptions {
         return receivers.size();
     }
 
-    /** All messages and wake-ups wait for this, so the subscribers of a slow pattern are disconnected. */
+    /**
+     * Whether the pattern of these subscriptions matches a channel. Matching holds up the delivery of all other
+     * messages, so if a pattern is too slow, its subscribers are disconnected and the result is false.
+     */
     private static boolean matches(String table, Set<Subscription> ofPattern, byte[] channel) {
         var any = Iterables.getFirst(ofPattern, null);
         try {
@@ -152,7 +157,7 @@ final class Subscriptions {
         }
     }
 
-    /** The subscriptions that would get a message, apart from patterns. */
+    /** The channel or shard channel subscriptions that would get a message. Pattern subscriptions are left out. */
     List<Subscription> toChannel(String table, Publication message) {
         var channels = byName.get(message.getSharded() ? Kind.SHARD : Kind.CHANNEL);
         return readers(table, channels.getOrDefault(message.getChannel(), Set.of()));
@@ -164,7 +169,7 @@ final class Subscriptions {
         return readers;
     }
 
-    /** The channels or patterns with a subscriber whose table the viewer may read. */
+    /** The channels or patterns that have at least one subscriber whose selected table the viewer may read. */
     Stream<ByteString> names(Kind kind, Predicate<String> viewerMayRead) {
         return byName.get(kind).entrySet().stream()
                 .filter(named -> named.getValue().stream().anyMatch(other -> viewerMayRead.test(other.client.table)))

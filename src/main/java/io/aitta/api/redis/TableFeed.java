@@ -17,8 +17,8 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Follows the changes of all partitions of a table. Once it has started, it learns of splits from the logs alone, as a
- * watch does. That keeps each key's changes in order, however far it is behind. Thread-safe.
+ * Follows the changes of all partitions of a table. Once it has started, it learns of splits from the logs and not from
+ * the topology, as a watch does. That keeps each key's changes in order, however far the feed lags. Thread-safe.
  */
 final class TableFeed {
     /** Called without a lock, one call at a time for each partition, and possibly once after {@link #close}. */
@@ -33,7 +33,7 @@ final class TableFeed {
         void lost(PartitionId partition);
     }
 
-    /** Identifies the table: it differs for one that was created again. */
+    /** The id of the table's first partition. It identifies the table, and differs if the table is created again. */
     final PartitionId first;
     /** Completes when no later write can be missed, or when the feed is closed. */
     final CompletableFuture<Void> started = new CompletableFuture<>();
@@ -47,7 +47,10 @@ final class TableFeed {
 
     private final Map<PartitionId, PartitionFeed> feeds = new HashMap<>();
     private final Set<PartitionId> starting = new HashSet<>();
-    /** The slots whose changes will be reported. Some are missing while this node has not heard of a split. */
+    /**
+     * The slots whose partitions' feeds have found their start index. If a partition has split and this node's topology
+     * lacks the child, the child's slots are missing until {@link #startNow} is called with newer routes.
+     */
     private final BitSet covered = new BitSet();
 
     private volatile boolean isClosed;
@@ -66,7 +69,10 @@ final class TableFeed {
         recoveries = table.recoveries();
     }
 
-    /** Starts after the writes that are acknowledged already. Until it has started, call this with each new topology. */
+    /**
+     * Starts the feed after the writes that are already acknowledged. Call this again with each new topology until
+     * {@link #started} completes.
+     */
     void startNow(TableRoutes table) {
         for (int partition = 0; partition < table.partitions() && !started.isDone(); partition++) {
             followNow(table.id(partition));
@@ -107,7 +113,7 @@ final class TableFeed {
         add(id, createdNanos).ifPresent(feed -> {
             starting.add(id);
             feed.startNow(slots -> {
-                // Outside the lock, because those who wait continue on this thread.
+                // Complete the future outside the lock, because its dependent actions run on this thread.
                 if (isCompletedBy(id, slots)) {
                     started.complete(null);
                 }
@@ -115,7 +121,7 @@ final class TableFeed {
         });
     }
 
-    /** Empty if the partition needs no new feed. */
+    /** Creates the feed of a partition; empty if the partition has one already, or this table feed is closed. */
     private synchronized Optional<PartitionFeed> add(PartitionId id, long currentAtNanos) {
         if (isClosed || feeds.containsKey(id)) {
             return Optional.empty();
@@ -145,7 +151,11 @@ final class TableFeed {
         listener.reached(id, changes.lookedAtTo());
     }
 
-    /** The child has had no write at a time when the parent was current without the split. */
+    /**
+     * Follows a new child partition from the split entry on. The child's feed inherits the parent's
+     * {@link PartitionFeed#currentAtNanos()}: the parent's log had no split entry at that time, so the child had no
+     * writes.
+     */
     private synchronized void followChild(PartitionId parent, PartitionId child, long splitIndex) {
         add(child, feeds.get(parent).currentAtNanos()).ifPresent(feed -> feed.startAfter(splitIndex));
     }

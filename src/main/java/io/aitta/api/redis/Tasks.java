@@ -5,7 +5,7 @@ import java.util.concurrent.Executor;
 import org.apache.pekko.actor.Cancellable;
 import org.apache.pekko.actor.typed.ActorSystem;
 
-/** Runs tasks on the dispatcher of the ports for clients, whose threads log their exceptions. */
+/** Runs tasks on the actor system's default dispatcher, which the client ports use and which logs exceptions. */
 record Tasks(ActorSystem<?> system) implements Executor {
     @Override
     public void execute(Runnable task) {

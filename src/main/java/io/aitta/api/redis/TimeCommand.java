@@ -12,12 +12,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * TIME outside of scripts. Applications use it as the one clock that all their processes share, and compare it with expiry
- * times and stream ids. The nodes' clocks may differ by seconds, so TIME is an operation in the log of the selected
- * table's first partition, like a script that calls it. Thread-safe.
+ * The TIME command outside of scripts. Applications use it as the one clock that all their processes share, and compare
+ * it with expiry times and stream ids. The nodes' clocks may differ by seconds, so TIME runs as an operation in the log
+ * of the selected table's first partition, just as a script that calls TIME would. Thread-safe.
  */
 final class TimeCommand {
-    /** For the connections that cannot use a table's clock. Guarded by {@code this}. */
+    /** This node's clock, for connections that cannot use a table's: see {@link #tableOf}. Guarded by {@code this}. */
     private final LogClock nodeClock = new LogClock(0);
 
     Plan plan(Request request) {
@@ -34,8 +34,9 @@ final class TimeCommand {
     }
 
     /**
-     * The table whose clock a request without keys uses, after charging its quota. Empty if the client has chosen to read
-     * from replicas, may not read its table, or has none.
+     * Returns the table whose clock a request without keys uses, and charges the request to that table's quota. Empty
+     * if the client reads from replicas (READONLY), if its table does not exist or it may not read it, or if the
+     * cluster version does not allow this yet.
      */
     static Optional<TableRoutes> tableOf(Request request) {
         var client = request.client;
@@ -57,7 +58,10 @@ final class TimeCommand {
                 table.redisSettings(request.services.limits()).getClusterVersion());
     }
 
-    /** It is sent as a write, because only a committed entry keeps the next primary from repeating the time. */
+    /**
+     * Plans TIME as a step in a table. The step is a write, because only a committed log entry keeps the next primary
+     * from returning the same time again.
+     */
     static Plan.Keyed in(TableRoutes table, Request request) {
         var time = RedisRequest.newBuilder()
                 .addCommands(DataCommands.named("time").with(List.of()))

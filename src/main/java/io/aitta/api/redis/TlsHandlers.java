@@ -10,12 +10,15 @@ import java.time.Duration;
 import java.util.concurrent.Executor;
 
 /**
- * Adds TLS to a channel, and bounds what Netty's TLS handler buffers. By itself, that handler keeps reading while a
- * step of the handshake runs on another thread, and responds to any number of key updates from a client that reads
- * none of the responses. Confined to the event loop.
+ * Adds TLS to a channel, and bounds what Netty's TLS handler buffers. On its own, that handler can buffer without limit
+ * in two ways: it keeps reading while a handshake step runs on another thread, and it responds to any number of key
+ * updates from a client that reads none of the responses. Confined to the event loop.
  */
 final class TlsHandlers extends ChannelOutboundHandlerAdapter {
-    /** Far more than a handshake has, or a message of the {@link Connection}. */
+    /**
+     * The number of unsent TLS records at which the connection is closed. It is far more than a handshake or one write
+     * of the {@link Connection} produces.
+     */
     private static final int MAX_UNSENT_RECORDS = 32;
 
     private final Channel channel;

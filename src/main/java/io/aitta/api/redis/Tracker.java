@@ -20,38 +20,41 @@ final class Tracker {
 
     /** Which keys are tracked. */
     enum Mode {
-        /** Those of all reads. */
+        /** The keys of all reads. */
         DEFAULT,
-        /** Those of a read after CLIENT CACHING YES. */
+        /** Only the keys of a read that follows CLIENT CACHING YES. */
         OPTIN,
-        /** Those of all reads, except after CLIENT CACHING NO. */
+        /** The keys of all reads, except a read that follows CLIENT CACHING NO. */
         OPTOUT,
-        /** All with certain prefixes, whether they were read or not. */
+        /** All keys that start with one of the client's prefixes, whether or not the client has read them. */
         BCAST
     }
 
     final Client client;
     final Mode mode;
     final Reservation memory;
-    /** The keys that the client may have cached. Empty for a broadcast. */
+    /** The keys that the client may have cached. Empty in BCAST mode. */
     final Set<ByteString> keys = new HashSet<>();
-    /** None begins with another. Only the connection's thread changes them. */
+    /** The key prefixes of BCAST mode. No prefix starts with another one. Only the connection's thread changes them. */
     final NavigableSet<ByteString> prefixes = new TreeSet<>(ByteString.unsignedLexicographicalComparator());
 
     /** Gets the invalidations: the client itself, unless it has chosen another with REDIRECT. */
     volatile Client receiver;
-    /** The argument of REDIRECT, or 0. */
+    /** The client id that was given with REDIRECT; 0 without REDIRECT. */
     volatile long redirectId;
     /** Whether an invalidation was lost because the receiver had disconnected. */
     volatile boolean isRedirectBroken;
     /** Whether CLIENT CACHING applies to the next command. Confined to the connection's thread. */
     boolean hasCachingChoice;
 
-    /** The keys of reads whose replies are not written yet. Their commands are charged for them. */
+    /** The keys of reads whose replies are not written yet. Their memory is charged to the commands that read them. */
     private final Multiset<ByteString> reading = HashMultiset.create();
-    /** Those of {@link #reading} whose replies may be stale. */
+    /**
+     * The keys in {@link #reading} whose replies may be stale, usually because an invalidation has overtaken the reply.
+     * They are invalidated again after the reply is written.
+     */
     private final Set<ByteString> overtaken = new HashSet<>();
-    /** The tables that a broadcast has covered so far. */
+    /** In BCAST mode, the names of all tables that this tracker has covered so far. */
     private final Set<String> tableNames = new HashSet<>();
 
     private boolean isClosed;
@@ -66,7 +69,10 @@ final class Tracker {
         return mode == Mode.OPTIN ? hasCachingChoice : !hasCachingChoice;
     }
 
-    /** The tables to follow without a read: the selected one. A broadcast keeps them, and has all numbered databases. */
+    /**
+     * The tables to follow even before the client reads from them. Normally that is only the selected table. In BCAST
+     * mode it includes the tables that were selected earlier, and a numbered database stands for all of them.
+     */
     List<TableRoutes> wantedTables(RoutingTable routing) {
         String selected = client.table;
         if (mode == Mode.BCAST) {
@@ -120,7 +126,12 @@ final class Tracker {
         return prefix != null && key.startsWith(prefix);
     }
 
-    /** @param isFollowed whether later changes of the keys will be noticed. If not, the reply must not stay cached */
+    /**
+     * Records that a read of these keys is starting.
+     *
+     * @param isFollowed whether the table's feed has started, so that later changes of the keys will be noticed. If
+     *     not, the keys are invalidated right after the reply, so that the client does not keep them cached
+     */
     void beginRead(List<ByteString> read, boolean isFollowed) {
         reading.addAll(read);
         if (!isFollowed) {
@@ -128,7 +139,7 @@ final class Tracker {
         }
     }
 
-    /** The reply is written, so an invalidation now follows it. */
+    /** Called when the reply to a read is written. Invalidates its keys again if the reply may be stale. */
     void endRead(List<ByteString> read) {
         for (var key : read) {
             boolean isLast = reading.remove(key, 1) == 1;

@@ -21,16 +21,19 @@ import java.util.concurrent.CompletableFuture;
  * Client-side caching: tells this node's clients when keys that they have read change. It follows the binlogs of their
  * tables, so it sees the writes through all nodes and ports.
  *
- * <p>No change is missed. A key is registered before its read starts, and the read is strong. So a change is either
- * reported after the registration, and invalidates the key, or before it, and the read sees it. An invalidation waits
- * for no reply, because one may take long during a fault. If it overtakes the reply to a read of its key, it is repeated
- * after that reply. When the node cannot prove for {@link #MAX_LAG} that it has all changes of a table, it invalidates
- * everything for that table's clients.
+ * <p>No change is missed. A key is registered before its read starts, and the read is strong. So a change that is
+ * reported after the registration invalidates the key, and one that was reported before it is seen by the read. An
+ * invalidation does not wait for pending replies, because a reply may take long during a fault. If an invalidation
+ * overtakes the reply to a read of its key, it is sent again after that reply. When the node cannot prove for
+ * {@link #MAX_LAG} that it has all changes of a table, it invalidates everything for that table's clients.
  *
  * <p>As in Redis, a key is tracked by its name, whatever the table. Thread-safe: one lock also guards the trackers.
  */
 final class Tracking {
-    /** Longer than an election, so that a failover need not empty the caches. */
+    /**
+     * How far a table's feed may lag before all caches of the table are invalidated. It is longer than an election, so
+     * that a failover need not empty the caches.
+     */
     static final Duration MAX_LAG = Duration.ofSeconds(2);
     /** How often {@link #refresh} must be called. */
     static final Duration REFRESH_INTERVAL = Duration.ofMillis(200);
@@ -44,7 +47,7 @@ final class Tracking {
 
     private final Map<PartitionId, Table> tables = new HashMap<>();
     private final Set<Tracker> broadcasts = new HashSet<>();
-    /** Who may have cached a key. The oldest key is the first. */
+    /** For each key, the trackers whose clients may have cached it. The oldest key comes first, for eviction. */
     private final SetMultimap<ByteString, Tracker> readers =
             MultimapBuilder.linkedHashKeys().hashSetValues(1).build();
 
@@ -57,9 +60,9 @@ final class Tracking {
     }
 
     /**
-     * Starts to follow the client's tables. Completes when its reads can be cached, or after {@link #MAX_LAG}.
+     * Starts to follow the client's tables. Completes when the client's reads can be cached, or after {@link #MAX_LAG}.
      *
-     * @param prefixes to add to those of a broadcast
+     * @param prefixes the key prefixes to add to the tracker, in BCAST mode
      */
     synchronized CompletableFuture<Void> start(Tracker tracker, Client receiver, List<ByteString> prefixes) {
         tracker.addPrefixes(prefixes);
@@ -197,7 +200,10 @@ final class Tracking {
 
     // ---- tables -------------------------------------------------------------------------------------------------
 
-    /** Adapts to the topology, and ends the feeds that lag or that nobody needs. */
+    /**
+     * Closes the feeds that lag, are unused or cannot continue in the current topology, and starts the missing feeds of
+     * trackers in BCAST mode.
+     */
     synchronized void refresh() {
         if (tables.isEmpty() && broadcasts.isEmpty()) {
             return;
@@ -224,30 +230,33 @@ final class Tracking {
         return table;
     }
 
-    /** A client with a broadcast may have cached the table's keys already, through other connections. */
+    /**
+     * Attaches a tracker to a table after tracking was turned on. A client in BCAST mode may already have cached keys
+     * of that table through other connections, so its whole cache is invalidated once the feed has started.
+     */
     private Table attachLate(Tracker tracker, TableRoutes routes) {
         var table = tables.get(routes.id(0));
         if (table == null || !table.trackers.contains(tracker)) {
             table = attach(tracker, routes);
             if (tracker.mode == Tracker.Mode.BCAST) {
-                table.feed.started.thenRun(() -> followedAgain(tracker));
+                table.feed.started.thenRun(() -> onLateFeedStarted(tracker));
             }
         }
         return table;
     }
 
-    private synchronized void followedAgain(Tracker tracker) {
+    private synchronized void onLateFeedStarted(Tracker tracker) {
         invalidateAll(tracker);
     }
 
-    /** A writer that waits for the feed. */
+    /** A client's write whose reply is held back until the feed has reached the write's log position. */
     private record Wait(Step.Position position, CompletableFuture<Void> done) {}
 
     /** A table that is followed, and the clients that may have cached its keys. */
     private final class Table implements TableFeed.Listener {
         final TableFeed feed;
         final Set<Tracker> trackers = new HashSet<>();
-        /** Those of {@link #trackers} that have a broadcast. */
+        /** The subset of {@link #trackers} that is in BCAST mode. */
         final Set<Tracker> broadcastTo = new HashSet<>();
 
         final List<Wait> waits = new LinkedList<>();
@@ -275,17 +284,20 @@ final class Tracking {
             if (readers.containsKey(key)) {
                 List.copyOf(readers.get(key)).stream()
                         .filter(trackers::contains)
-                        .forEach(tracker -> tell(tracker, key));
+                        .forEach(tracker -> invalidateIfPermitted(tracker, key));
             }
             for (var tracker : broadcastTo) {
                 if (tracker.hasPrefixOf(key)) {
-                    tell(tracker, key);
+                    invalidateIfPermitted(tracker, key);
                 }
             }
         }
 
-        /** A client that may no longer read the table must neither learn of its changes nor keep its cache. */
-        private void tell(Tracker tracker, ByteString key) {
+        /**
+         * Invalidates a key. If the client or its receiver may no longer read the table, both are disconnected instead,
+         * because they must neither learn of the table's changes nor keep their cache.
+         */
+        private void invalidateIfPermitted(Tracker tracker, ByteString key) {
             String table = feed.first.table();
             if (tracker.client.may(Role.READ_ONLY, table) && tracker.receiver.may(Role.READ_ONLY, table)) {
                 invalidate(tracker, key);
@@ -315,7 +327,10 @@ final class Tracking {
             }
         }
 
-        /** The next read of the table starts a new feed. For broadcasts, {@link #refresh} does. */
+        /**
+         * Closes the feed, and invalidates everything for the table's clients. The next tracked read of the table
+         * starts a new feed; for trackers in BCAST mode, {@link #refresh} starts it.
+         */
         void end() {
             if (tables.remove(feed.first, this)) {
                 trackers.forEach(Tracking.this::invalidateAll);

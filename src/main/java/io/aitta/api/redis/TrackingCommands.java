@@ -51,7 +51,10 @@ final class TrackingCommands {
         };
     }
 
-    /** Invalidations show the names of keys, and could fill a stranger's connection, so both need the same token. */
+    /**
+     * Finds the target of REDIRECT, which must use the same token as the requesting client. Invalidations reveal key
+     * names, and could be used to flood another user's connection.
+     */
     private static Client receiver(Request request, long id) {
         var receiver = request.services.clients().find(id);
         var caller = receiver == null ? null : receiver.caller;
@@ -62,7 +65,7 @@ final class TrackingCommands {
         return receiver;
     }
 
-    /** @param current null if tracking is off */
+    /** @param current the client's tracker; null if tracking is off */
     private static Mode mode(Tracker current, Set<Mode> chosen, boolean hasPrefixes) {
         boolean isBroadcast = chosen.contains(Mode.BCAST);
         if (hasPrefixes && !isBroadcast) {
@@ -83,7 +86,7 @@ final class TrackingCommands {
         return mode;
     }
 
-    /** @param receiver null without REDIRECT */
+    /** @param receiver the client that REDIRECT names; null without REDIRECT */
     private static Plan turnOn(Request request, Mode mode, Client receiver, List<ByteString> prefixes) {
         var client = request.client;
         var tracker = client.tracker == null ? new Tracker(client, mode) : client.tracker;
@@ -150,7 +153,7 @@ final class TrackingCommands {
         return Reply.of(info);
     }
 
-    /** The letters for CLIENT LIST. */
+    /** The letters that describe tracking in the {@code flags} field of CLIENT LIST. */
     static String flagsOf(Client client) {
         var tracker = client.tracker;
         return tracker == null

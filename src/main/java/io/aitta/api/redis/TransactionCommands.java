@@ -30,10 +30,10 @@ import java.util.function.Supplier;
  */
 final class TransactionCommands {
     /**
-     * The errors of a queued command after which Redis would run the others too. Any other, such as a limit or an
-     * unavailable script, rejects the transaction.
+     * The errors that fail only their own queued command, while the rest of the transaction runs, as in Redis. Any
+     * other error, such as an exceeded limit or an unavailable script, rejects the whole transaction.
      */
-    private static final Set<ErrorReason> AS_IN_REDIS = Set.of(
+    private static final Set<ErrorReason> PER_COMMAND_ERRORS = Set.of(
             ErrorReason.MALFORMED_REQUEST,
             ErrorReason.PERMISSION_DENIED,
             ErrorReason.NO_TOKEN,
@@ -107,7 +107,7 @@ final class TransactionCommands {
      */
     static void watchFailed(Client client, RuntimeException failure) {
         var reason = Errors.of(failure).reason();
-        if (reason == ErrorReason.TABLE_NOT_FOUND || !AS_IN_REDIS.contains(reason)) {
+        if (reason == ErrorReason.TABLE_NOT_FOUND || !PER_COMMAND_ERRORS.contains(reason)) {
             client.failWatch();
         }
     }
@@ -154,7 +154,10 @@ final class TransactionCommands {
         }
     }
 
-    /** Versions of a new table with the same name say nothing about the keys of the old one. */
+    /**
+     * Whether the table of a watched key was dropped, which counts as a change of the key. If a table of the same name
+     * was created since, its key versions cannot be compared with the watched ones.
+     */
     private static boolean wasDropped(PartitionId first, Request request) {
         var routes = request.routes();
         return !routes.hasTable(first.table())
@@ -169,7 +172,10 @@ final class TransactionCommands {
         private final RedisRequest.Builder operation = RedisRequest.newBuilder().setTransaction(true);
         private final List<ByteString> keys = new ArrayList<>();
         private final Map<String, List<Request>> commandsByTable = new HashMap<>();
-        /** PUBLISH as a step, by its position in {@link #parts}. */
+        /**
+         * The plan of each PUBLISH as a step of the transaction, by its index in {@link #parts}. It replaces the
+         * ordinary broadcast if the transaction has keys in the same table.
+         */
         private final Map<Integer, Plan.Keyed> messages = new HashMap<>();
 
         private final Request exec;
@@ -185,11 +191,12 @@ final class TransactionCommands {
             commands.forEach(command -> parts.add(part(command)));
             commandsByTable.forEach(exec.services.permissions()::takeQuota);
             watched.forEach((key, state) -> {
-                isIn(exec.routes().table(key.table().table()));
+                useTable(exec.routes().table(key.table().table()));
                 keys.add(key.key());
                 operation.addWatched(state);
             });
-            // In the log entry, messages are as safe as the writes. Without any keys they need no partition.
+            // Put the messages into the transaction's log entry, where they survive a failover just as its writes do. A
+            // transaction without keys has no log entry, and broadcasts them directly.
             messages.forEach((position, message) -> {
                 if (table != null
                         && table.id(0).equals(message.steps().get(0).table.id(0))) {
@@ -204,7 +211,7 @@ final class TransactionCommands {
             }
         }
 
-        /** TIME uses the clock of the partition in which the transaction runs. */
+        /** Turns each queued TIME into a step, so that it reads the clock of the transaction's partition. */
         private void readTimeInPartition() {
             for (int i = 0; i < commands.size(); i++) {
                 var command = commands.get(i);
@@ -217,7 +224,7 @@ final class TransactionCommands {
             }
         }
 
-        private void isIn(TableRoutes other) {
+        private void useTable(TableRoutes other) {
             if (table != null && !table.id(0).equals(other.id(0))) {
                 throw Request.crossSlot();
             }
@@ -244,7 +251,7 @@ final class TransactionCommands {
                 }
             } catch (RuntimeException rejected) {
                 var error = Errors.of(rejected);
-                if (!AS_IN_REDIS.contains(error.reason())) {
+                if (!PER_COMMAND_ERRORS.contains(error.reason())) {
                     throw error;
                 }
                 return error(error);
@@ -258,7 +265,7 @@ final class TransactionCommands {
                 throw RedisException.limit("'" + command.command.name() + "' is not possible within a transaction");
             }
             command.command.keys().positions(command).forEach(key -> keys.add(command.bytes(key)));
-            keyed.steps().forEach(step -> isIn(step.table));
+            keyed.steps().forEach(step -> useTable(step.table));
             command.services.tracking().beforeRead(command, exec);
             return keyed;
         }
@@ -266,7 +273,7 @@ final class TransactionCommands {
         /** @param succeeded called before the reply, unless a watched key has changed or the transaction has failed */
         Plan plan(Runnable succeeded) {
             var request = Scripts.deduplicate(operation).build();
-            exec.requireFitting(request);
+            exec.requireRequestFits(request);
             var steps = table == null ? List.<Step>of() : List.of(new Step(table, slot(), request, null));
             return new Plan.Keyed(steps, replies -> {
                 var all = replies.isEmpty() ? Replies.array().build() : replies.get(0);
@@ -278,7 +285,10 @@ final class TransactionCommands {
             });
         }
 
-        /** Asynchronous commands without keys, such as INFO, start now that the writes are committed. */
+        /**
+         * Builds the reply to EXEC from the replies of the steps. Asynchronous commands without keys, such as INFO,
+         * start only now, after the writes are committed.
+         */
         private Plan replies(List<RedisReply> ofSteps) {
             var replies = new ArrayList<CompletableFuture<Reply>>();
             int next = 0;
@@ -296,7 +306,7 @@ final class TransactionCommands {
             }
             for (int i = 0; i < replies.size(); i++) {
                 var command = commands.get(i).command;
-                // Their time is that of EXEC.
+                // Count each queued command with a duration of 0, because its time is included in that of EXEC.
                 replies.get(i).thenAccept(reply -> exec.services.statistics().completed(command, 0, reply));
             }
             return new Plan.Async(() -> Reply.arrayWhenDone(replies));

@@ -20,14 +20,15 @@ import java.util.function.LongFunction;
 import java.util.stream.IntStream;
 
 /**
- * A WAIT or WAITAOF for more replicas than the majority that every acknowledged write has reached. It asks the primaries of the
- * selected table for their applied indexes, which cover the client's writes, and then polls the nodes until enough
- * replicas have applied as much. So the client can read its writes from those replicas after READONLY.
+ * A WAIT or WAITAOF for more replicas than the majority that every acknowledged write has already reached. It asks the
+ * primaries of the selected table for their applied indexes, which cover the client's writes, and then polls the nodes
+ * until enough replicas have applied their logs up to those indexes. Afterwards the client can read its own writes from
+ * these replicas with READONLY.
  */
 final class WaitCommand {
     private static final long MAX_PAUSE_MILLIS = 100;
 
-    /** In place of the index of a partition whose primary has not responded. */
+    /** The value in {@link #targets} for a partition whose primary has not responded yet. No replica can reach it. */
     private static final long UNKNOWN = Long.MAX_VALUE;
 
     private final Request request;
@@ -35,7 +36,7 @@ final class WaitCommand {
     private final List<PartitionId> partitions;
     private final RedisQuery query;
 
-    /** The log index that the replicas of each partition must reach. Only one step at a time uses it. */
+    /** For each partition, the log index that its replicas must reach. Polls do not overlap, so it needs no lock. */
     private final long[] targets;
 
     private final CompletableFuture<Void> finished = new CompletableFuture<>();
@@ -54,7 +55,8 @@ final class WaitCommand {
     }
 
     /**
-     * @param timeoutMillis 0 for none. The request deadline ends a longer wait with an error
+     * @param timeoutMillis the client's timeout; 0 for none. If the request deadline comes first, the wait fails with
+     *     an error
      * @param guaranteed the number of replicas, besides the primary, that have every acknowledged write
      * @param toReply builds the reply from the number of replicas that have the writes
      */
@@ -107,7 +109,7 @@ final class WaitCommand {
                 });
     }
 
-    /** Asks the primaries that have not responded yet. One that rejects the read is asked again by the next poll. */
+    /** Reads the applied index of each primary that has not responded yet. After a rejection, the next poll retries. */
     private CompletableFuture<Void> readTargets() {
         var access = request.services.node().partitions();
         var indexOnly = new Query.Changes(Query.Changes.INDEX_ONLY, KeySpan.ALL, 0, false);

@@ -9,15 +9,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** A command that waits at its partition's primary if it finds nothing. Thread-safe. */
+/** A blocking command, such as BLPOP. It waits at its partition's primary if it finds nothing. Thread-safe. */
 final class Waiter implements Plan {
     final Request request;
     final Blocking blocking;
 
-    /** Has one step. */
+    /** The plan for one attempt of the command. It has exactly one step. */
     final Plan.Keyed attempt;
 
-    /** The reply if the cancellation succeeds; null until there is one. */
+    /**
+     * The reply to send if the wait is canceled before it is served, such as nil for a timeout; null until a
+     * cancellation is requested.
+     */
     private final AtomicReference<Reply> interruption = new AtomicReference<>();
 
     private volatile Wait wait;
@@ -28,13 +31,16 @@ final class Waiter implements Plan {
         this.attempt = attempt;
     }
 
-    /** Ends a client's wait with a reply, unless it is served first. Returns whether it was blocked. */
+    /**
+     * Cancels a client's blocking command, which then replies with {@code reply} unless it is served first. Returns
+     * false if the client was not blocked, or its command was already being canceled.
+     */
     static boolean unblock(Client client, Reply reply) {
         var waiter = client.waiter;
         return waiter != null && waiter.interrupt(reply);
     }
 
-    /** Ends the waits that their tokens no longer permit. */
+    /** Fails the blocking commands of clients that have lost the permission to run them. */
     static void recheckPermissions(Services services) {
         for (var client : services.clients().all()) {
             var waiter = client.waiter;
@@ -48,7 +54,10 @@ final class Waiter implements Plan {
         }
     }
 
-    /** Returns how the command continues. Called on the connection's thread. */
+    /**
+     * Sends the command to its primary. The result completes with the next plan, usually the reply, when the command is
+     * served or canceled. Called on the connection's thread.
+     */
     CompletableFuture<Plan> block(PendingCommand run) {
         var step = attempt.steps().get(0);
         step.run = run;
@@ -60,7 +69,8 @@ final class Waiter implements Plan {
         request.client.waiter = this;
         run.unsentPop = isPop() && !run.isSilent ? this : null;
         if (blocking.timeoutMillis() > 0) {
-            // Unlike Pekko's scheduler, this one accepts any delay, and forgets a canceled task at once.
+            // Use CompletableFuture's timer: unlike Pekko's scheduler, it accepts any delay, and releases a canceled
+            // task at once.
             var timer = new CompletableFuture<Void>()
                     .completeOnTimeout(null, blocking.timeoutMillis(), TimeUnit.MILLISECONDS);
             timer.thenRun(() -> interrupt(Reply.NIL_ARRAY));
@@ -69,25 +79,31 @@ final class Waiter implements Plan {
         return response.thenApply(reply -> {
             request.client.waiter = null;
             run.hasBlocked = isWaiting();
-            step.take(reply);
-            // Charged at once, because one change may wake thousands of readers.
+            step.onWriteReply(reply);
+            // Charge the outcome now instead of in the connection's next turn, because one write may wake thousands of
+            // readers.
             request.client.collected.resize(step.outcomeHeapBytes());
             return step.error == null && step.outcome.hasCanceled() ? interruption.get() : attempt.next();
         });
     }
 
-    /** Whether the reply is the only copy of what the command takes, so that {@link #abandon} puts it back. */
+    /**
+     * Whether the command removes the elements that it returns, as BLPOP does. Its reply is then their only copy, so
+     * {@link #abandon} must put them back.
+     */
     boolean isPop() {
         return BlockingPops.includes(request.command.name());
     }
 
-    /** Ends the wait, and puts back what it has taken. The caller must never send the reply. */
+    /**
+     * Cancels the wait, and puts back any elements that the command has popped. The caller must never send the reply.
+     */
     void abandon() {
         interruption.compareAndSet(null, Reply.NONE);
         wait.abandon(request.services.deadline());
     }
 
-    /** Whether the first attempt has found nothing. */
+    /** Whether the command has blocked, because its first attempt has found nothing. */
     boolean isWaiting() {
         return wait.hasBegun();
     }

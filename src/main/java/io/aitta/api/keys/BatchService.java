@@ -155,7 +155,7 @@ public record BatchService(
         }
     }
 
-    /** The outcome of one write. It is empty for a FAST write, which is acknowledged before it has an outcome. */
+    /** The outcome of one write. It is empty for a FAST write, which is acknowledged before it is committed. */
     private static Outcome outcome(WriteReply reply, Call call) {
         return PartitionRequest.outcome(reply, Outcome.getDefaultInstance(), call);
     }
@@ -236,7 +236,8 @@ public record BatchService(
             CompletableFuture<Void> read() {
                 while (next < keys.size() && bytes.get() <= maxBytes) {
                     call.memory().requireOpen();
-                    // One snapshot: the replica leaves out only the keys that do not fit into the response.
+                    // Request all remaining keys at once, so that they are read from one snapshot. The replica leaves
+                    // out only the keys that do not fit into the response.
                     var gets = keys.subList(next, keys.size()).stream()
                             .map(key -> GetOperation.newBuilder()
                                     .setKey(UnsafeByteOperations.unsafeWrap(key))
@@ -260,7 +261,9 @@ public record BatchService(
                 return misrouted.isEmpty() ? CompletableFuture.completedFuture(null) : redirect();
             }
 
-            /** Without newer routes, the keys keep their errors. */
+            /**
+             * Reads the misrouted keys again with newer routes. If no routes arrive in time, they keep their errors.
+             */
             private CompletableFuture<Void> redirect() {
                 return routing.refresh(table, call.deadlineNanos())
                         .handle((newer, failure) -> failure == null

@@ -9,8 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Converts the expiry timestamps that replicas store to the remaining TTLs that clients see. It uses the replicas'
- * clock, because this node's own clock may be wrong.
+ * Converts the expiry timestamps that replicas store to the remaining TTLs that clients see. It uses the clock by which
+ * the replicas expire keys, because this node's system clock may be wrong.
  */
 public record ExpiryClock(PartitionAccess partitions) {
     /** See {@link Value#remainingMillis}. */

@@ -33,7 +33,8 @@ public sealed interface PartitionRequest<R extends Message> {
 
     /**
      * @param content a serialized {@code aitta.record.v1.Operation}
-     * @param onlyOrdered the outcome in the response of a FAST write, because the real one is not known yet
+     * @param onlyOrdered the placeholder outcome for the response to a FAST write, which is acknowledged before it is
+     *     committed
      */
     record Write<R extends Message>(
             Target target,
@@ -62,7 +63,8 @@ public sealed interface PartitionRequest<R extends Message> {
     /**
      * A read of one key.
      *
-     * @param omitsBytes whether the response needs only the key's version and expiry time
+     * @param content the key
+     * @param omitsBytes whether the response needs only the key's version and expiry time, and not its value
      */
     record Read<R extends Message>(
             Target target,
@@ -88,7 +90,8 @@ public sealed interface PartitionRequest<R extends Message> {
     /**
      * Returns the outcome of a write.
      *
-     * @param onlyOrdered the outcome of a FAST write, because the real one is not known yet
+     * @param onlyOrdered the placeholder outcome to return for a FAST write, which is acknowledged before it is
+     *     committed
      * @throws ApiException if the write was rejected or its outcome is unknown
      */
     static Outcome outcome(WriteReply response, Outcome onlyOrdered, Call call) {

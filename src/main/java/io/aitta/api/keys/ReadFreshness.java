@@ -17,10 +17,11 @@ import java.util.Map;
 /**
  * Resolves the read level for each partition from the request and the table's defaults. Immutable.
  *
- * <p>With SESSION, a replica must have applied the highest log index that the client has seen of the partition. If the
- * client has seen none, any replica may serve the read. Indexes of a dropped table with the same name do not count. If
- * the client has seen a table or a partition that this node does not know yet, the read is STRONG: a lagging replica
- * would serve keys that have moved on. A child begins with all that its parent had, so the parent's index is not needed.
+ * <p>With SESSION consistency, a replica must have applied the highest log index that the client has seen in that
+ * partition. If the client has seen none, any replica may serve the read. Indexes of a dropped table with the same name
+ * are ignored. If the client has seen a table or a partition that this node does not know yet, the read is STRONG,
+ * because a lagging replica could serve stale values of keys that a split has moved. A partition created by a split
+ * starts with all the data that its parent had, so reading it does not require the parent's index.
  */
 public final class ReadFreshness {
     private static final ReadFreshness STRONG = new ReadFreshness(ReadLevel.STRONG, Map.of(), null);
@@ -30,7 +31,7 @@ public final class ReadFreshness {
     /** The highest index that the client has seen, by partition. */
     private final Map<Integer, Long> seen;
 
-    /** Null unless this is a SESSION read. */
+    /** The routes against which {@link #seen} was checked; null unless this is a SESSION read. */
     private final TableRoutes table;
 
     private ReadFreshness(ReadLevel level, Map<Integer, Long> seen, TableRoutes table) {
@@ -66,7 +67,7 @@ public final class ReadFreshness {
         };
     }
 
-    /** The same level for all partitions. */
+    /** Returns an instance that uses the same read level for all partitions. */
     public static ReadFreshness at(ReadLevel level) {
         return new ReadFreshness(level, Map.of(), null);
     }
@@ -76,7 +77,7 @@ public final class ReadFreshness {
         return index == null || level == ReadLevel.STRONG ? level : new ReadLevel.Session(index);
     }
 
-    /** The level for a read that may have been redirected. */
+    /** The read level for a target, whose routes may be newer than this instance's if the read was redirected. */
     public ReadLevel of(Target target) {
         return (target.table() == table ? this : in(target.table()))
                 .of(target.partition().partition());

@@ -38,8 +38,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * Runs Redis data commands for gRPC clients. Unlike the Redis port, it has nothing to plan: a command is always one
- * operation, so that the client's session covers it.
+ * Runs Redis data commands for gRPC clients. Unlike the Redis port, it never divides a command into steps. A command is
+ * always one operation, so that the client's write session can deduplicate a retry.
  */
 public record RedisCalls(
         PartitionAccess partitions,
@@ -47,7 +47,7 @@ public record RedisCalls(
         RequestValidator checks,
         Publisher publisher,
         ScriptRegistry scripts) {
-    /** An error can quote an argument, and must fit into an HTTP header. */
+    /** The maximum length of an error message, which may quote an argument and must fit into an HTTP header. */
     private static final int MAX_ERROR_LENGTH = 200;
 
     /** Whether a request needs the permission to write. */
@@ -141,7 +141,7 @@ public record RedisCalls(
                 .setTable(table.redisSettings(checks.limits()))
                 .setSeed(command.isRead() ? ThreadLocalRandom.current().nextInt() : 0)
                 .build();
-        byte[] operation = checks.fitting(
+        byte[] operation = checks.requireFits(
                 Operations.encode(Operation.newBuilder().setRedis(redis), RequestValidator.stamp(header, 0)));
         command.check(invocation, redis.getTable(), partitions.nowMillis());
         var keys = DataCommands.keysOf(invocation);
@@ -181,8 +181,9 @@ public record RedisCalls(
     }
 
     /**
-     * The chunks of a large reply are not decoded, which could take twenty times their size. They are sent as repetitions of
-     * the field, which every protobuf decoder merges into one message.
+     * Builds the response to a read. The chunks of a large reply stay serialized, because decoding could take twenty
+     * times their size. Each chunk is sent as another occurrence of the {@code reply} field, and every protobuf decoder
+     * merges such occurrences into one message.
      */
     private static ExecuteResponse response(ResponseHeader header, GetOutcome read) {
         if (!read.hasPacked()) {

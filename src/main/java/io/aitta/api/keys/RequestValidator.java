@@ -63,7 +63,7 @@ public record RequestValidator(LimitSettings limits) {
         }
     }
 
-    /** @param millis unsigned */
+    /** @param millis the time to live in milliseconds, unsigned */
     void timeToLive(long millis, String field) {
         if (millis == 0) {
             throw ApiException.inField(
@@ -107,7 +107,7 @@ public record RequestValidator(LimitSettings limits) {
      *
      * @throws ApiException if it is too large
      */
-    byte[] fitting(byte[] operation) {
+    byte[] requireFits(byte[] operation) {
         atMost(
                 limits.requestBytes(),
                 operation.length,
@@ -118,7 +118,8 @@ public record RequestValidator(LimitSettings limits) {
     }
 
     /**
-     * A write with a session is never FAST: a partition may reject the session, and the client would never find out.
+     * Returns the acknowledgement level of a write. A write in a write session always uses QUORUM, even if it asks for
+     * FAST: the partition may reject the session, and a FAST acknowledgement would hide that from the client.
      */
     public Acknowledgement acknowledgement(RequestHeader header) {
         return switch (header.getAcknowledgement()) {
@@ -161,7 +162,7 @@ public record RequestValidator(LimitSettings limits) {
         return table;
     }
 
-    /** @param header the header of a write; without a session every header is valid */
+    /** Validates the write session in the header of a write, if there is one. */
     private static void session(RequestHeader header) {
         if (!header.hasSession()) {
             return;
@@ -179,10 +180,10 @@ public record RequestValidator(LimitSettings limits) {
     }
 
     /**
-     * Converts the session of a request to the session of one of its operations.
+     * Returns the stamp by which a partition deduplicates one operation of a request in a write session.
      *
      * @param item the operation's place in its request (zero-based)
-     * @return null if the request has no session
+     * @return null if the request has no write session
      */
     public static SessionStamp stamp(RequestHeader header, int item) {
         if (!header.hasSession()) {

@@ -31,7 +31,7 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         var operation = write.operation(request).setTable(validator.settings(table));
         return new PartitionRequest.Write<R>(
                         new Target(routing, table, slot, header.getEpoch()),
-                        validator.fitting(Operations.encode(operation, RequestValidator.stamp(header, 0))),
+                        validator.requireFits(Operations.encode(operation, RequestValidator.stamp(header, 0))),
                         validator.acknowledgement(header),
                         write.fastOutcome(request),
                         (responseHeader, outcome) -> (R) write.response(responseHeader, outcome))

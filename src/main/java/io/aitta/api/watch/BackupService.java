@@ -24,13 +24,13 @@ import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * Reads partitions for backups: everything as of one log index, or only the changes after an earlier one. The response
- * is a stream of records. The next one is read when the client has taken the last, so only one is in memory. Also lists and stores scripts. Throws
- * {@link ApiException}.
+ * Reads partitions for backups: either all data as of one log index, or only the changes after an earlier index. The
+ * response is a stream of records. The next record is read when the client has consumed the previous one, so only one
+ * is in memory. Also lists and stores scripts. Methods throw {@link ApiException}.
  */
 public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, Routing routing, Call call)
         implements Backup {
-    /** An error of the Lua compiler quotes the source, and must fit into an HTTP header. */
+    /** The maximum length of an error message. Compiler errors quote the script, and must fit into an HTTP header. */
     private static final int MAX_ERROR_LENGTH = 200;
 
     /** The deadline applies to each record. The client decides how long the whole stream may take. */

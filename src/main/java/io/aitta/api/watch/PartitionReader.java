@@ -29,11 +29,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Reads one partition for a backup, as of the log index that the first request finds. That includes all writes
- * that were acknowledged before. With an earlier position it reads only the changes since then. If some of these are no
- * longer kept, or the position belongs to another history, it scans the whole partition, from one snapshot.
- * If they are removed during the read, it fails with SCAN_EXPIRED. It keeps no state between streams: one that ends
- * early tells the client where to continue.
+ * Reads one partition for a backup, as of the log index at which the primary serves the first read. That includes all
+ * writes that were acknowledged before. Given the position of an earlier backup, it reads only the changes since then.
+ * If the binlog no longer has all those changes, or the position belongs to another history, it scans the whole
+ * partition from one snapshot instead. If changes are removed from the binlog during the read, it fails with
+ * SCAN_EXPIRED. It keeps no state between streams: a stream that ends early tells the client where to continue.
  *
  * <p>The caller asks for one record at a time. Any thread may call {@link #close}.
  */
@@ -49,23 +49,29 @@ final class PartitionReader {
     private final Selection selection;
     private final WatchEvents.Form form;
     private final long recordNanos;
-    /** The size of the events after which the stream ends early. */
+    /** The stream ends early once its events have reached this size. */
     private final long maxBytes;
     /** Records that were read and not returned yet. */
     private final ArrayDeque<BackupRecord> ready = new ArrayDeque<>();
 
-    /** Null before the first record was read. */
+    /** The log position as of which the partition is read; null until the first page has arrived. */
     private BackupPosition position;
 
     private final BackupEnd.Builder end = BackupEnd.newBuilder();
-    /** The first key of the next page of the scan; null if there is none, or if only changes are read. */
+    /**
+     * The cursor for the next page of the scan; null before the first page of a new scan, after the last page, and if
+     * only changes are read.
+     */
     private ByteString next;
 
     private String snapshot = "";
     /** The log index up to which changes were read. */
     private long index;
 
-    /** The log index after which changes are left out. 0 until it is known, if the request has none. */
+    /**
+     * The last log index whose changes are included. If the request names none, this is 0 until the first page arrives,
+     * and then the primary's applied index.
+     */
     private long untilIndex;
 
     private boolean whole;
@@ -142,21 +148,28 @@ final class PartitionReader {
                                 ErrorReason.SCAN_EXPIRED,
                                 "the changes of " + partition + " were removed from the binlog while they were read"));
                     }
-                    return reply instanceof ChangesReply.Page page && takeChanges(page)
+                    return reply instanceof ChangesReply.Page page && addChanges(page)
                             ? CompletableFuture.completedFuture(null)
                             : scanInstead();
                 });
     }
 
-    /** Whether a later page is of the same log as the first. It may come from another primary. */
+    /**
+     * Whether a later page continues the same log as the first page. It may come from another primary, but not from a
+     * later recovery epoch.
+     */
     private boolean continues(ChangesReply reply) {
         return reply instanceof ChangesReply.Page page
                 && page.index() >= position.getIndex()
                 && !new Term(position.getTerm()).isOfEarlierRecoveryEpochThan(new Term(page.term()));
     }
 
-    /** @return false if the earlier position belongs to another history, so that its changes mean nothing */
-    private boolean takeChanges(ChangesReply.Page page) {
+    /**
+     * Turns a page of changes into records.
+     *
+     * @return false if the earlier position belongs to another history, so that the partition must be scanned
+     */
+    private boolean addChanges(ChangesReply.Page page) {
         if (position == null) {
             setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
             untilIndex = untilIndex == 0 ? page.index() : untilIndex;
@@ -217,11 +230,11 @@ final class PartitionReader {
                     if (reply instanceof Rejection rejected) {
                         throw ApiException.of(rejected);
                     }
-                    takeRows((ScanReply.Page) reply);
+                    addRows((ScanReply.Page) reply);
                 });
     }
 
-    private void takeRows(ScanReply.Page page) {
+    private void addRows(ScanReply.Page page) {
         keepSnapshot(page.snapshot());
         if (position == null) {
             whole = true;

@@ -36,7 +36,8 @@ public final class RowEvents {
                 fields = Event.newBuilder()
                         .setKind(Event.Kind.KIND_FIELDS_CHANGED)
                         .setKey(row.key());
-                // The type tells a restore that these are all rows of a packed collection, whose key comes next.
+                // Setting the type tells a restore that this event has all rows of a packed collection, and that the
+                // event for the collection's key follows.
                 if (row.value().isCollection()) {
                     fields.setType(row.value().type());
                 }

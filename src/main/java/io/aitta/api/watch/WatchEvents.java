@@ -17,7 +17,7 @@ final class WatchEvents {
     /** The approximate maximum size of the events in a response. A single event may be larger and is sent alone. */
     static final int RESPONSE_BYTES = 256 << 10;
 
-    /** How the change of a collection or of a large string appears. */
+    /** The form in which an event describes a change to a collection or to a large string. */
     enum Form {
         /** As elements or patches, for a watch. */
         ELEMENTS,
@@ -29,7 +29,7 @@ final class WatchEvents {
 
     private WatchEvents() {}
 
-    /** Responses with all of these changes and without tokens; at least one. */
+    /** Converts the changes to one or more watch responses, which have no resume tokens yet. */
     static List<WatchResponse> responses(int partition, List<Changed> entries) {
         return responses(partition, entries, Form.ELEMENTS);
     }
@@ -74,8 +74,8 @@ final class WatchEvents {
         }
         event.setType(change.getType());
         if (form == Form.STORED_ROWS) {
-            // A backup in segments misses the rows of a collection that is unpacked between its reads of rows and of
-            // keys.
+            // Include the rows that unpacking has written. A backup in segments reads element rows and keys at
+            // different times, so it would miss the rows of a collection that is unpacked in between.
             return event.addAllDeletedRanges(change.getDeletedRangesList())
                     .addAllFields(change.getUnpackedFieldsList())
                     .addAllFields(change.getFieldsList())

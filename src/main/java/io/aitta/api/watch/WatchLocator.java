@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 
 /** Finds the positions at which one watch can start. The futures fail with {@link ApiException}. Thread-safe. */
 final class WatchLocator {
-    /** How long a node may take to learn of a split that a replica has applied. */
+    /** How long to wait for this node's topology to show a split that a replica has already applied. */
     private static final long ROUTES_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final ChangeAccess changes;
@@ -37,7 +37,7 @@ final class WatchLocator {
         return new PartitionId(table.name(), table.tableEpoch(), partition);
     }
 
-    /** The current ends of the logs, with exactly one position for each of the slots. */
+    /** Returns the current ends of the partitions' logs, as positions that cover each of the slots exactly once. */
     CompletableFuture<List<WatchPosition>> newest(SlotRange slots) {
         return newest(slots, table, System.nanoTime() + ROUTES_NANOS);
     }
@@ -50,7 +50,8 @@ final class WatchLocator {
             var positions = new ArrayList<WatchPosition>();
             int next = slots.first();
             for (var position : found) {
-                // Skips a child whose parent was found before the split. The parent's log leads to it.
+                // If a parent responded before its split, its position still covers the child's slots. Skip the child
+                // then: the watch will reach it through the split entry in the parent's log.
                 if (position.slots().first() == next) {
                     positions.add(position);
                     next = position.slots().last() + 1;
@@ -63,8 +64,9 @@ final class WatchLocator {
     }
 
     /**
-     * Returns the same positions if all later changes are retained. Otherwise it moves them to the oldest change, or to
-     * the newest if the partition was split, because the split entry may be among the lost ones.
+     * Returns the same positions if the binlogs retain all changes after them. A position whose next changes are lost
+     * is moved to the oldest retained change. If its partition has split since, it is moved to the end of the logs
+     * instead, because the split entry may be among the lost changes.
      */
     CompletableFuture<List<WatchPosition>> retained(List<WatchPosition> positions) {
         return all(positions.stream().map(position -> where(position.partition())
@@ -75,12 +77,12 @@ final class WatchLocator {
                                         List.of(position.at(Math.max(position.index(), kept.oldestAfter())))))));
     }
 
-    /** Withdraws the requests in flight. */
+    /** Cancels the requests in flight. */
     void cancel() {
         pending.forEach(response -> response.cancel(false));
     }
 
-    /** The error of the watch when a partition rejects it. */
+    /** Converts a partition's rejection to the error with which the watch fails. */
     ApiException error(PartitionAccess.Rejection rejection) {
         return rejection.reason() == ErrorReason.PARTITION_NOT_FOUND
                         && routing.now().isDropped(table.id(0))

@@ -8,8 +8,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Where the changes of some slots continue: in a partition's log, after an index at which it owned them. A watch learns
- * of splits from the logs alone, so it does not matter which topology its node has.
+ * The point from which a watch continues for a range of slots: after {@code index} in the log of {@code partition},
+ * which owned the {@code slots} at that index. A watch learns of splits from the logs alone, so it does not matter how
+ * recent its node's topology is.
  */
 record WatchPosition(int partition, SlotRange slots, long index) {
     WatchPosition at(long newIndex) {
@@ -20,7 +21,10 @@ record WatchPosition(int partition, SlotRange slots, long index) {
         return slots.intersection(wanted).map(both -> new WatchPosition(partition, both, index));
     }
 
-    /** The positions that replace this one if the entry at its index is a split: the parent's, the child's, or both. */
+    /**
+     * The positions that replace this one when the entry at its index is a split: one in the parent, one in the child,
+     * or both, depending on which of them own the watched slots afterwards.
+     */
     List<WatchPosition> after(Split split) {
         var departing = SlotRanges.decode(split.getSlots());
         var parent = within(new SlotRange(0, departing.first() - 1));

@@ -23,8 +23,8 @@ public record WatchService(ChangeAccess changes, Routing routing, RequestValidat
     /**
      * The target of a watch.
      *
-     * @param slots those in which the span may have keys
-     * @param from the position to start from; empty: now
+     * @param slots the slots that may have keys of the span
+     * @param from the token to resume from; empty to start at the current end of the logs
      */
     record Watched(TableRoutes table, SlotRange slots, KeySpan span, Optional<WatchToken> from) {}
 

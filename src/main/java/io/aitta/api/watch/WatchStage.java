@@ -27,9 +27,9 @@ import org.apache.pekko.stream.stage.GraphStageLogic;
 import org.apache.pekko.stream.stage.TimerGraphStageLogic;
 
 /**
- * One watch. It sends the changes of each partition in their order, and those of different partitions in the order of
- * their arrival. It starts to follow a child when it has sent the parent's changes up to the split, which keeps the
- * order for each key.
+ * The stream source of one watch. It sends the changes of each partition in log order, and those of different
+ * partitions in the order of their arrival. After a split, it starts to follow the child partition only when it has
+ * sent the parent's changes up to the split, so the changes of each key stay in order.
  *
  * <p>It requests changes from the partitions only while the client wants more, with one pending request for each
  * partition. So a slow client delays only itself. The changes that wait here take at most about twice
@@ -41,7 +41,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
     /** Tokens up to this size are sent whenever no further event is waiting. Larger ones are sent less often. */
     private static final int SMALL_TOKEN_BYTES = 512;
 
-    /** The state of one partition, with its pending request. */
+    /** The heap size of a {@link PartitionWatch} with its pending request. */
     private static final int PARTITION_BYTES = 256;
 
     private static final Duration TOKEN_INTERVAL = Duration.ofSeconds(1);
@@ -57,9 +57,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
     private final Routing routing;
     private final Reservation memory;
 
-    /**
-     * @param memory takes the charge for the changes that wait here; the caller closes it
-     */
+    /** @param memory is charged for the changes that are buffered here; the caller closes it */
     WatchStage(Watched watched, ChangeAccess changes, Routing routing, Reservation memory) {
         this.memory = memory;
         this.watched = watched;
@@ -79,14 +77,14 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
     /** The progress of the watch in one partition. */
     private static final class PartitionWatch {
-        /** Changes up to here were sent. */
+        /** The position up to which changes were sent, or were queued as responses. */
         WatchPosition position;
         /** The pending request to the partition; null if there is none. */
         ChangeAccess.Asked pending;
         /** The number of the last request. Responses to earlier ones are ignored. */
         int request;
-        /** Changes that were not sent yet. */
-        Changes news;
+        /** Changes that have arrived and wait to be sent; null if there are none. */
+        Changes unsent;
 
         PartitionWatch(WatchPosition position) {
             this.position = position;
@@ -97,7 +95,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
     private final class Logic extends TimerGraphStageLogic {
         private final WatchLocator locator = new WatchLocator(changes, routing, watched.table());
-        /** In the order of their slots. Empty while the watch is being located. */
+        /** The watched partitions, in slot order. Empty while the start positions are being looked up. */
         private final List<PartitionWatch> watches = new ArrayList<>();
 
         private final AsyncCallback<Arrival> arrivals = createAsyncCallback(this::arrived);
@@ -105,14 +103,18 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         private final ArrayDeque<PartitionWatch> ready = new ArrayDeque<>();
 
         private long readyBytes;
-        /** The size of the changes that {@link #parts} were made of, until the last part is sent. */
+        /** The size of the changes from which {@link #parts} were built. It stays charged until the last is sent. */
         private long partsBytes;
         /** Responses with one partition's changes that are not sent yet. The last one may carry the token. */
         private final ArrayDeque<WatchResponse> parts = new ArrayDeque<>();
 
+        /** Whether the watch has advanced since the last token was sent. */
         private boolean tokenOwed;
+        /** Whether a token must be sent at the next opportunity, in a response without events. */
         private boolean tokenDue;
+        /** Whether the timer that makes an owed token due is running. */
         private boolean tokenTimed;
+        /** When the last token was sent, on the clock of {@link System#nanoTime()}. */
         private long tokenNanos;
 
         Logic() {
@@ -156,7 +158,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 if (readyBytes >= READ_AHEAD_BYTES) {
                     return;
                 }
-                if (watch.pending == null && watch.news == null) {
+                if (watch.pending == null && watch.unsent == null) {
                     int request = ++watch.request;
                     watch.pending = changes.changes(
                             locator.id(watch.position.partition()),
@@ -191,7 +193,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 watches.forEach(this::withdraw);
                 watches.clear();
             } else if (arrival.reply() instanceof Response.Changed changed) {
-                take(watch, changed.changes());
+                onChanges(watch, changed.changes());
             }
         }
 
@@ -229,14 +231,14 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
         // ---- sending --------------------------------------------------------------------------------------------
 
-        private void take(PartitionWatch watch, Changes news) {
-            if (news.entries().isEmpty()) {
-                watch.position = watch.position.at(news.lookedAtTo());
+        private void onChanges(PartitionWatch watch, Changes unsent) {
+            if (unsent.entries().isEmpty()) {
+                watch.position = watch.position.at(unsent.lookedAtTo());
                 oweToken();
             } else {
-                watch.news = news;
+                watch.unsent = unsent;
                 ready.add(watch);
-                long bytes = news.bytes();
+                long bytes = unsent.bytes();
                 readyBytes += bytes;
                 memory.add(bytes);
                 if (readyBytes >= READ_AHEAD_BYTES) {
@@ -267,19 +269,20 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
             } else if (parts.size() == 1) {
                 memory.add(-partsBytes);
                 oweToken();
-                push(out, isTokenSensible() ? withToken(parts.poll()) : parts.poll());
+                push(out, shouldAttachToken() ? withToken(parts.poll()) : parts.poll());
             } else {
                 requestChanges();
             }
         }
 
         private void begin(PartitionWatch watch) {
-            var entries = watch.news.entries();
+            var entries = watch.unsent.entries();
             int split = Iterables.indexOf(entries, entry -> entry.changes().hasSplit());
             if (split < 0) {
-                watch.position = watch.position.at(watch.news.lookedAtTo());
+                watch.position = watch.position.at(watch.unsent.lookedAtTo());
             } else {
-                // Later entries are read again, unless all watched slots have left.
+                // Drop the entries after the split. The parent's new position reads them again, unless all watched
+                // slots have moved to the child.
                 entries = entries.subList(0, split + 1);
                 var entry = entries.get(split);
                 follow(
@@ -289,12 +292,12 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 memory.add(-PARTITION_BYTES);
             }
             parts.addAll(WatchEvents.responses(watch.position.partition(), entries));
-            partsBytes = watch.news.bytes();
+            partsBytes = watch.unsent.bytes();
             readyBytes -= partsBytes;
-            watch.news = null;
+            watch.unsent = null;
         }
 
-        private boolean isTokenSensible() {
+        private boolean shouldAttachToken() {
             boolean isTime = System.nanoTime() - tokenNanos >= TOKEN_INTERVAL.toNanos();
             boolean isSmall = watches.size() * Long.BYTES <= SMALL_TOKEN_BYTES;
             return isTime || isSmall && ready.isEmpty();

@@ -20,11 +20,12 @@ import java.util.List;
 import java.util.zip.CRC32C;
 
 /**
- * The position of a watch. Clients get it as opaque bytes: a version, a checksum of the rest and of the table's name,
- * the cluster, the table's epoch and recoveries, and a {@link WatchPosition} for each watched partition. With these the node
- * detects a token of another cluster or table, whose indexes would be meaningless here.
+ * The position of a watch. Clients get it as opaque bytes: a format version, a checksum of the table's name and the
+ * remaining bytes, a hash of the cluster id, the table epoch, the table's number of forced recoveries, and a
+ * {@link WatchPosition} for each watched partition. These let a node detect a token from another cluster or table,
+ * whose log indexes would be meaningless here.
  *
- * @param positions at least one, for consecutive slots
+ * @param positions at least one; their slot ranges are adjacent and in ascending order
  */
 record WatchToken(TableRoutes table, List<WatchPosition> positions) {
     private static final byte VERSION = 4;
@@ -88,7 +89,7 @@ record WatchToken(TableRoutes table, List<WatchPosition> positions) {
         }
     }
 
-    /** The partitions may be newer than this node's topology. */
+    /** Decodes the positions. They may name partitions that this node's topology does not have yet. */
     private static List<WatchPosition> positions(CodedInputStream in) throws IOException {
         var positions = new ArrayList<WatchPosition>();
         var named = new HashSet<Integer>();
@@ -107,7 +108,11 @@ record WatchToken(TableRoutes table, List<WatchPosition> positions) {
         return positions;
     }
 
-    /** @throws ApiException with BAD_TOKEN if the token lacks some of these slots */
+    /**
+     * Returns this token narrowed to the wanted slots.
+     *
+     * @throws ApiException with BAD_TOKEN if the token does not cover all of them
+     */
     WatchToken only(SlotRange wanted) {
         var covered = new SlotRange(
                 positions.get(0).slots().first(),
@@ -130,7 +135,10 @@ record WatchToken(TableRoutes table, List<WatchPosition> positions) {
         return (int) crc.getValue();
     }
 
-    /** Log indexes are used again after a forced recovery, so a watch that continued would skip new changes. */
+    /**
+     * The error for a watch whose table has had a forced recovery. A recovery reuses log indexes, so a watch that
+     * continued would skip new changes.
+     */
     static ApiException expiredByRecovery() {
         return ApiException.of(
                 ErrorReason.TOKEN_EXPIRED,

@@ -9,9 +9,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * Counts the requests that are in progress on this node, and the open streams and sessions. Above a limit, a request is
- * rejected with OVERLOADED before any work is done for it. After {@link #stop()} all requests are rejected with
- * STOPPING. Their bytes are counted by {@link #memory()}. Thread-safe, without locks.
+ * Counts the requests that are in progress on this node, the open watches and streamed scans, and the open stream
+ * sessions (gRPC streams that carry many pipelined calls). Above a limit, a request is rejected with OVERLOADED before
+ * any work is done for it. After {@link #stop()} all requests are rejected with STOPPING. The memory that requests hold
+ * is limited separately, by {@link #memory()}. Thread-safe, without locks.
  */
 public final class AdmissionControl {
     private final LimitSettings limits;
@@ -19,7 +20,7 @@ public final class AdmissionControl {
     private final MemoryBudget memory;
     private final AtomicInteger streams = new AtomicInteger();
     private final AtomicInteger pipelines = new AtomicInteger();
-    /** Callbacks that close the open sessions. */
+    /** The callbacks that close the open stream sessions. */
     private final Set<Consumer<Boolean>> sessions = ConcurrentHashMap.newKeySet();
 
     private volatile boolean stopping;
@@ -49,7 +50,7 @@ public final class AdmissionControl {
     }
 
     /**
-     * Admits a streaming session. The caller must {@link #end} it.
+     * Admits a stream session. The caller must close the ticket, and call {@link #end} with the same callback.
      *
      * @param stop called when the node stops; the session then closes when its calls have completed
      * @throws ApiException if the limit is reached
@@ -63,14 +64,14 @@ public final class AdmissionControl {
         return ticket;
     }
 
-    /** Removes a session that has closed or was rejected. */
+    /** Unregisters the stop callback of a stream session that has closed or was rejected. */
     public void end(Consumer<Boolean> stop) {
         sessions.remove(stop);
     }
 
     /**
-     * Admits one call of a streaming session, for which the caller must {@link #leave} once. Such calls count as
-     * requests, but have no tickets, because there are tens of thousands of them.
+     * Admits one call of a stream session. The caller must call {@link #leave} once when the call completes. Such calls
+     * count as requests, but get no {@link Ticket} objects, because there are tens of thousands of them.
      *
      * @param isPipelined see {@link #tryEnter}
      * @throws ApiException if the limit is reached
@@ -105,7 +106,7 @@ public final class AdmissionControl {
         requests.decrementAndGet();
     }
 
-    /** Rejects all further requests, and closes the sessions. */
+    /** Rejects all further requests, and closes the stream sessions. */
     public void stop() {
         stopping = true;
         sessions.forEach(session -> session.accept(true));
@@ -121,7 +122,7 @@ public final class AdmissionControl {
         return streams.get();
     }
 
-    /** The number of open streaming sessions. */
+    /** The number of open stream sessions. */
     public int pipelines() {
         return pipelines.get();
     }
@@ -137,7 +138,7 @@ public final class AdmissionControl {
                 .with("limit", limit);
     }
 
-    /** A permit for one request, stream or session. Closing releases it, and is idempotent. */
+    /** A permit for one request, watch, streamed scan or stream session. Closing releases it, and is idempotent. */
     public final class Ticket implements AutoCloseable {
         private final AtomicInteger count;
         private final AtomicBoolean closed = new AtomicBoolean();

@@ -44,7 +44,7 @@ public final class ApiException extends RuntimeException {
 
     /**
      * @param reason a stable, machine-readable code
-     * @param message a human-readable sentence; never contains a value
+     * @param message a human-readable sentence; never contains the value of a key
      * @param field the invalid field of the request; empty if there is none
      * @param retryMillis the recommended delay before a retry; 0 if the error is not retryable
      * @param metadata machine-readable details
@@ -143,6 +143,7 @@ public final class ApiException extends RuntimeException {
         return with(Map.of(key, value));
     }
 
+    /** Returns a copy with this metadata, which replaces any metadata that the error had. */
     public ApiException with(Map<String, String> context) {
         return new ApiException(code, reason, message, field, retryMillis, context);
     }
@@ -152,7 +153,7 @@ public final class ApiException extends RuntimeException {
         return and("request_id", id);
     }
 
-    /** Adds how many calls a streaming session had read before this error closed it. */
+    /** Adds the number of calls that the node had read from a stream session before this error closed the stream. */
     public ApiException afterCalls(long read) {
         return and("calls_read", Long.toString(read));
     }

@@ -37,15 +37,19 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 /**
  * Sends messages to all connected nodes, including this one, in order. Thread-safe.
  *
- * <p>A sender has one batch in flight, until each node has acknowledged it or its connection is lost. A batch is not
- * repeated: the next one reveals the gap to a node that has missed it. A node that was away gets one as soon as it is back.
+ * <p>A sender has one batch in flight, until each node has acknowledged it, has lost its connection or has timed out. A
+ * batch is never sent again. Instead, each batch says how many publications were sent before it, so a node that has
+ * missed some detects the gap. When such a node reconnects, it is sent a batch at once, even an empty one.
  */
 public final class Broadcaster {
     static final long MAX_QUEUED_BYTES = HeapShare.PUB_SUB.bytes() * 3 / 8;
 
     private static final int MESSAGE_OVERHEAD_BYTES = 256;
     private static final int BATCH_BYTES = 256 << 10;
-    /** What does not fit is dropped, which is a gap. Only a node for which no sender waits can fall so far behind. */
+    /**
+     * The capacity of the receiver's mailbox. Further batches are dropped, which the receiver detects as a gap. Senders
+     * wait for acknowledgements, so the mailbox fills only if they have stopped waiting for this node.
+     */
     private static final int MAILBOX_BATCHES = 64;
 
     private static final Duration ACK_TIMEOUT = Duration.ofSeconds(5);
@@ -53,16 +57,19 @@ public final class Broadcaster {
 
     /** Gets the messages of all nodes, one at a time. Must not block. */
     public interface Listener {
-        /** @return this node's share of the result of {@link #send} */
+        /** @return this listener's contribution to the sum that {@link #send} returns, such as a subscriber count */
         int receive(Broadcast message);
 
         /** This node has missed publications, for example while it was unreachable. */
         default void publicationsLost() {}
 
-        /** A node is new, or may have missed messages of this one. Called on another thread than the other methods. */
+        /**
+         * Another node is new, or may have missed messages from this node, so the listener should broadcast its
+         * complete state. Called on a different thread than the other methods.
+         */
         default void nodeNeedsState() {}
 
-        /** This node's response to {@link #ask}; empty if this listener has none. */
+        /** This node's response to a query sent by {@link #ask}; empty if this listener does not respond to it. */
         default Optional<RedisReply> respond(RedisQuery query) {
             return Optional.empty();
         }
@@ -72,7 +79,10 @@ public final class Broadcaster {
 
     private sealed interface Command {}
 
-    /** @param responses those to a query; filled before {@code total} completes */
+    /**
+     * @param total completes with the sum of the listeners' results on all nodes
+     * @param responses the nodes' responses, if the message is a query; filled before {@code total} completes
+     */
     private record Send(Broadcast message, CompletableFuture<Integer> total, List<RedisReply> responses)
             implements Command {}
 
@@ -113,7 +123,7 @@ public final class Broadcaster {
                 MailboxSelector.bounded(MAILBOX_BATCHES).withNext(listenerProps));
     }
 
-    /** Begins to receive. Listeners that must not miss a message are added before. */
+    /** Starts receiving messages. Listeners that must not miss a message have to be added before this call. */
     public void start() {
         network.listen(new DataTransport.Listener() {
             @Override
@@ -156,7 +166,7 @@ public final class Broadcaster {
         }
     }
 
-    /** Completes when the other nodes know this one, and therefore wait for its acknowledgements. */
+    /** Completes when this node is up in the cluster. Other nodes then send it their batches and await its acks. */
     public CompletableFuture<Void> joined() {
         return joined.copy();
     }
@@ -165,7 +175,11 @@ public final class Broadcaster {
         listeners.add(listener);
     }
 
-    /** For a listener that unpacks a message. Returns the sum of the listeners' results. */
+    /**
+     * Passes a message to the listeners of this node only, and returns the sum of their results.
+     * {@link CommittedMessages} uses this to deliver the publications that it has unpacked from a log entry's
+     * broadcast.
+     */
     int deliverHere(Broadcast message) {
         int sum = 0;
         for (var listener : listeners) {
@@ -192,7 +206,9 @@ public final class Broadcaster {
     }
 
     /**
-     * @return the sum of the listeners' results. Never fails: nodes that do not respond are left out
+     * Sends a message to all nodes.
+     *
+     * @return the sum of the listeners' results on all nodes. Never fails: nodes that do not respond are left out
      */
     public CompletableFuture<Integer> send(Broadcast message) {
         return enqueue(message, List.of()).total();
@@ -227,7 +243,14 @@ public final class Broadcaster {
         return batch.getMessagesList().stream().filter(Broadcaster::publishes).count();
     }
 
-    /** What has arrived from one process of a node. */
+    /**
+     * What this node has received from one sender.
+     *
+     * @param process identifies the sender's process, and changes when its node restarts
+     * @param sequence the sequence number of the last batch that was delivered
+     * @param published the number of publications that the sender has sent to this process, up to and including that
+     *     batch
+     */
     private record Received(long process, long sequence, long published) {}
 
     private Behavior<Batch> receiver() {
@@ -242,7 +265,8 @@ public final class Broadcaster {
         var last =
                 known != null && known.process() == batch.getProcess() ? known : new Received(batch.getProcess(), 0, 0);
         if (batch.getSequence() <= last.sequence()) {
-            // A large batch, for which the sender had stopped waiting, was overtaken. Its gap has been reported.
+            // This batch is late: the sender timed out on it, and a later batch has overtaken it. The listeners were
+            // told of the gap when the later batch arrived.
             return last;
         }
         if (batch.getPublished() > last.published()) {
@@ -266,17 +290,23 @@ public final class Broadcaster {
         private final List<Send> inFlight = new ArrayList<>();
         private final List<BroadcastAck> acks = new ArrayList<>();
         private final Set<NodeId> awaited = new HashSet<>();
-        /** For the process of each member, the number of publications that were sent to it. */
+        /** The number of publications sent so far to each member, keyed by the member's process id. */
         private Map<Long, Long> published = Map.of();
 
         private long sequence;
-        /** Whether a node may have missed publications, and should learn that even if nothing more is published. */
+        /**
+         * Whether to send a batch even if the queue is empty, so that a node that may have missed publications detects
+         * the gap.
+         */
         private boolean owesBatch;
 
-        /** The nodes that have not acknowledged a batch with publications, and none since. */
+        /** The nodes that were sent a batch with publications, and have acknowledged neither it nor a later batch. */
         private final Set<NodeId> behind = new HashSet<>();
 
-        /** The processes that have acknowledged every batch since the listeners last sent their state. */
+        /**
+         * The nodes, with their process ids, that are known to have the listeners' state: they have acknowledged every
+         * batch since {@link Listener#nodeNeedsState} was last called.
+         */
         private final Map<NodeId, Long> informed = new HashMap<>();
         /** The receivers of the last batch that have not acknowledged it. */
         private final Set<NodeId> unacknowledged = new HashSet<>();
@@ -289,7 +319,7 @@ public final class Broadcaster {
             if (command instanceof Send send) {
                 queue.add(send);
             } else if (command instanceof Ack ack) {
-                take(ack);
+                onAck(ack);
             } else if (command instanceof ConnectionLost lost) {
                 owesBatch |=
                         awaited.remove(lost.node()) && inFlight.stream().anyMatch(send -> publishes(send.message()));
@@ -324,7 +354,7 @@ public final class Broadcaster {
             }
         }
 
-        private void take(Ack ack) {
+        private void onAck(Ack ack) {
             if (ack.content().getProcess() == network.process() && ack.content().getSequence() == sequence) {
                 awaited.remove(ack.from());
                 behind.remove(ack.from());
@@ -368,8 +398,8 @@ public final class Broadcaster {
         }
 
         /**
-         * The newest process of each node. A joining member counts, because it may learn that it has joined before this
-         * node does.
+         * The nodes to send to, each with the id of its newest process. A joining member is included, because it may
+         * learn that it has joined, and accept subscribers, before this node learns that.
          */
         private Map<NodeId, Long> receivers() {
             var processes = new HashMap<NodeId, Long>();

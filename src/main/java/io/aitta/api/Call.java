@@ -14,10 +14,12 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 /**
  * The deadline of a request, and its context for metrics and logs.
  *
- * @param deadlineNanos on {@link System#nanoTime()}'s clock
+ * @param deadlineNanos the deadline, on the clock of {@link System#nanoTime()}
  * @param memory accounts for results that the request collects before it responds; released when it completes
- * @param caller the name of the caller's token, which owns the scripts that it sends; empty outside the gRPC port
- * @param connection the same for calls whose writes must stay in order: see {@link PartitionAccess.Write#connection}
+ * @param caller the name of the caller's token, which selects the {@link ScriptRegistry.Owner} of the call's scripts;
+ *     empty outside the gRPC port
+ * @param connection an id shared by all calls whose writes must stay in order: see
+ *     {@link PartitionAccess.Write#connection}
  */
 public record Call(long deadlineNanos, RequestContext context, Reservation memory, String caller, int connection) {
     private static final int MAX_TIMEOUT_DIGITS = 8;
@@ -36,18 +38,22 @@ public record Call(long deadlineNanos, RequestContext context, Reservation memor
         return new Call(deadlineNanos, context, reservation, caller, connection);
     }
 
+    /** Returns a copy of this call whose {@link #caller} is the token with this name. */
     public Call by(String name) {
         return new Call(deadlineNanos, context, memory, name, connection);
     }
 
-    /** Marks writes as those of this call's connection. */
+    /** Returns the writes tagged with this call's {@link #connection}, which keeps them in order with its others. */
     public List<PartitionAccess.Write> inOrder(List<PartitionAccess.Write> writes) {
         var marked = new ArrayList<PartitionAccess.Write>(writes.size());
         writes.forEach(write -> marked.add(write.from(connection)));
         return marked;
     }
 
-    /** A call that is not counted in the request metrics: administration over HTTP. */
+    /**
+     * Creates a call that is not counted in the request metrics, for an admin request that arrives on the HTTP or Redis
+     * port.
+     */
     public static Call ofOtherPort(long deadlineNanos) {
         return new Call(deadlineNanos, new RequestContext(null, RequestIds.UNKNOWN, System.nanoTime()));
     }
@@ -86,7 +92,7 @@ public record Call(long deadlineNanos, RequestContext context, Reservation memor
         return Math.max(0, deadlineNanos - System.nanoTime());
     }
 
-    /** Reads a grpc-timeout header: 1 to 8 digits and a unit. */
+    /** Parses a grpc-timeout header (1 to 8 digits and a unit), and returns the timeout in nanoseconds. */
     public static long nanos(String timeout) {
         int digits = timeout.length() - 1;
         if (digits < 1 || digits > MAX_TIMEOUT_DIGITS) {

@@ -22,15 +22,22 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 
 /**
- * Delivers the messages of scripts and transactions, which are part of their log entries, once and in the log's order. The
- * primary broadcasts them after the commit, and then that they were delivered. The other replicas keep them until they hear
- * that, and one that becomes primary first broadcasts them again. Each node drops the repetitions. Thread-safe.
+ * Delivers the pub/sub messages of scripts and transactions, which are part of their log entries, exactly once and in
+ * log order. After the commit, the primary broadcasts the messages, and then broadcasts a confirmation that they were
+ * delivered. The other replicas keep the messages until that confirmation arrives. If one of these replicas becomes
+ * primary before then, it broadcasts the messages again, and each node drops the duplicates. Thread-safe.
  */
 public final class CommittedMessages implements PublicationHandler, Publisher, Broadcaster.Listener {
-    /** Longer than a failover. After an outage that lasts longer, a message would reach other subscribers than its own. */
+    /**
+     * How long an unconfirmed message may still be sent again. This is longer than a failover. After a longer outage,
+     * the message would reach clients that were not subscribed when it was published.
+     */
     private static final long KEEP_MILLIS = 60_000;
 
-    /** As much as a primary may have queued, so that a secondary can send all of it after a failover. */
+    /**
+     * The memory limit for unconfirmed messages. It equals the limit of the broadcaster's queue, so that a secondary
+     * can keep everything that a primary may have queued, and send it after a failover.
+     */
     private static final long MAX_KEPT_BYTES = Broadcaster.MAX_QUEUED_BYTES;
 
     private static final int MESSAGE_OVERHEAD_BYTES = 128;
@@ -39,7 +46,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
     private final Broadcaster broadcaster;
     private final SubscriberCounts subscribers;
     private final NodeClock clock;
-    private final Predicate<PartitionId> isGone;
+    private final Predicate<PartitionId> isDropped;
     private final long startedNanos;
     private final Map<PartitionId, Partition> partitions = new ConcurrentHashMap<>();
     private final AtomicLong keptBytes = new AtomicLong();
@@ -50,13 +57,13 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
         }
     }
 
-    /** @param isGone whether a partition's table was dropped */
+    /** @param isDropped whether a partition's table was dropped */
     public CommittedMessages(
-            Broadcaster broadcaster, SubscriberCounts subscribers, NodeClock clock, Predicate<PartitionId> isGone) {
+            Broadcaster broadcaster, SubscriberCounts subscribers, NodeClock clock, Predicate<PartitionId> isDropped) {
         this.broadcaster = broadcaster;
         this.subscribers = subscribers;
         this.clock = clock;
-        this.isGone = isGone;
+        this.isDropped = isDropped;
         startedNanos = clock.nanos();
     }
 
@@ -78,7 +85,8 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
                 partition(id).keep(new Kept(effects.getPublished(), effects.getTimestampMillis()), isPrimary);
             }
         }
-        // A new primary gets here with the empty entry that begins its term.
+        // A new primary applies the empty entry that begins its term, and so sends what its predecessor left
+        // unconfirmed.
         var partition = isPrimary ? partitions.get(id) : null;
         if (partition != null) {
             partition.sendKept();
@@ -108,7 +116,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
 
     private Partition partition(PartitionId id) {
         if (!partitions.containsKey(id)) {
-            for (var dropped : partitions.keySet().stream().filter(isGone).toList()) {
+            for (var dropped : partitions.keySet().stream().filter(isDropped).toList()) {
                 partitions.computeIfPresent(dropped, (same, partition) -> {
                     partition.forgetWhile(kept -> true);
                     return null;
@@ -118,7 +126,10 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
         return partitions.computeIfAbsent(id, Partition::new);
     }
 
-    /** A replica that restarts applies old entries again, and this process cannot know that they were delivered. */
+    /**
+     * Whether messages are too old to be sent again. That includes all messages from before this process started: a
+     * replica that restarts applies old entries again, and cannot know whether their messages were delivered.
+     */
     private boolean isOutdated(Kept kept) {
         long uptimeMillis = TimeUnit.NANOSECONDS.toMillis(clock.nanos() - startedNanos);
         return clock.millis() - kept.timestampMillis() > Math.min(KEEP_MILLIS, uptimeMillis);
@@ -126,12 +137,19 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
 
     private final class Partition {
         private final PartitionId id;
-        /** Applied here, and neither sent by this node nor known to be delivered. */
+        /**
+         * Messages of entries that the local replica has applied, which this node has not broadcast and whose delivery
+         * is not confirmed. Oldest first.
+         */
         private final ArrayDeque<Kept> kept = new ArrayDeque<>();
 
         private final TreeMap<Long, CompletableFuture<Void>> waiters = new TreeMap<>();
+        /** The highest {@code Published.sequence} whose delivery a primary has confirmed. */
         private long confirmed;
-        /** What this node's subscribers have got. Confined to the broadcaster's listener. */
+        /**
+         * The highest {@code Published.sequence} that was delivered to this node's subscribers, for dropping
+         * duplicates. Confined to the broadcaster's listener.
+         */
         private long received;
 
         Partition(PartitionId id) {
@@ -181,7 +199,10 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
             }
         }
 
-        /** Returns the waiters that the caller must complete, outside the lock. */
+        /**
+         * Records that all messages up to a sequence number were delivered. Returns the futures that were waiting for
+         * this, which the caller must complete outside the lock.
+         */
         synchronized List<CompletableFuture<Void>> confirm(long sequence) {
             confirmed = Math.max(confirmed, sequence);
             forgetWhile(entry -> entry.published().getSequence() <= confirmed);

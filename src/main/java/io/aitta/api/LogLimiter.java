@@ -22,7 +22,7 @@ public final class LogLimiter {
         this.onSuppressed = onSuppressed;
     }
 
-    /** Returns whether a line may be logged now. Otherwise it counts as suppressed. */
+    /** Returns whether a line may be logged now. If not, the line is counted as suppressed. */
     public boolean tryAcquire() {
         long suppressedBefore = 0;
         boolean may;

@@ -21,9 +21,9 @@ import org.slf4j.LoggerFactory;
  * rejected ({@link Reservation#admit}). A charge that exceeds the budget evicts the largest consumer: its connection is
  * closed. No connection ever waits for memory that another one holds, so a stalled client cannot block others.
  *
- * <p>Half of the budget is the limit both for connections that have not authenticated, and for the fixed cost of all
- * connections. Beyond either, only unauthenticated connections are evicted. Otherwise a flood of small connections
- * would make an ordinary client the largest consumer.
+ * <p>Two totals are each limited to half of the budget: the memory of unauthenticated connections, and the fixed cost
+ * of all connections. When either total exceeds that, only unauthenticated connections are evicted. Otherwise a flood
+ * of small connections could fill the budget, and an ordinary client would be evicted as the largest consumer.
  *
  * <p>Thread-safe. A charge takes the lock of its account; only an eviction takes the lock of the budget.
  */
@@ -34,7 +34,7 @@ public final class MemoryBudget {
      * Unauthenticated accounts are compared at this granularity, so that idle connections are evicted before new ones.
      */
     private static final int SIZE_CLASS_BYTES = 256 << 10;
-    /** A connection with one value in transit is never a large consumer. */
+    /** The least that counts as a large consumer, so that a connection with one value in transit is not one. */
     private static final int MIN_LARGE_BYTES = 1 << 20;
 
     private static final Comparator<Usage> OLDEST_LAST = Comparator.comparingLong(usage -> -usage.account.id);
@@ -57,7 +57,8 @@ public final class MemoryBudget {
     private record Usage(Account account, long bytes, boolean isAuthenticated) {}
 
     /**
-     * @param limitBytes 0 selects {@link HeapShare#CLIENTS}. That is only a quarter of the heap, since the collector may need twice the size of a large value
+     * @param limitBytes the budget; 0 selects {@link HeapShare#CLIENTS}. That share is only a quarter of the heap,
+     *     because the garbage collector may need twice the size of a large value
      */
     public MemoryBudget(long limitBytes) {
         limit = limitBytes == 0 ? HeapShare.CLIENTS.bytes() : limitBytes;
@@ -323,7 +324,7 @@ public final class MemoryBudget {
             }
         }
 
-        /** Charges or releases the difference to {@code totalBytes}. */
+        /** Sets the size of this reservation, charging or releasing the difference. */
         public synchronized void resize(long totalBytes) {
             add(totalBytes - bytes);
         }
@@ -355,7 +356,8 @@ public final class MemoryBudget {
             if (!isClosed) {
                 resize(0);
                 isClosed = true;
-                // The lookup takes the identity hash of a locked object, for which the JVM inflates its monitor.
+                // Skip the map lookup if possible: it takes the identity hash of this object while it is locked, which
+                // makes the JVM inflate its monitor.
                 if (hasReleaseAction) {
                     account.runReleaseAction(this);
                 }

@@ -3,22 +3,22 @@ package io.aitta.api;
 import io.aitta.config.LimitSettings;
 
 /**
- * Decides whether a pipeline (a Redis connection or a streaming session) may start another request. Not thread-safe.
+ * Decides whether a pipeline (a Redis connection or a gRPC stream session) may start another request. Not thread-safe.
  *
  * <p>The window is a fraction of the free {@link MemoryBudget}, so any number of busy pipelines settle below the budget
  * (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998). A pipeline that
  * holds nothing may always proceed.
  *
- * <p>The size of a value is unknown until it is read. Each in-flight read is counted at an estimated size, which starts
- * at a whole window, rises at once and falls slowly. Estimates are not charged to the budget, so they never cause an
- * eviction.
+ * <p>The size of a value is unknown until it is read, so each in-flight read is counted at an estimated size. The
+ * estimate starts as large as a whole window, jumps up to any larger result, and decays slowly after smaller ones.
+ * Estimates are not charged to the budget, so they never cause an eviction.
  */
 public final class PipelineWindow {
-    /** Enough to keep the replicas busy. More would only lengthen their queues. */
+    /** The largest window. It is enough to keep the replicas busy; more would only lengthen their queues. */
     private static final int MAX_BYTES = 2 << 20;
 
     private static final int FREE_BYTES_PER_WINDOW_BYTE = 16;
-    /** With each smaller result, the estimate falls by this fraction of the difference. */
+    /** With each result that is smaller than the estimate, the estimate falls by 1/DECAY of the difference. */
     private static final int DECAY = 16;
 
     private final MemoryBudget budget;
@@ -34,7 +34,7 @@ public final class PipelineWindow {
 
     /**
      * @param requests the requests that have started and whose responses have not been sent
-     * @param heldBytes their size, and that of the unsent responses
+     * @param heldBytes the size of those requests and of the unsent responses
      */
     public boolean isOpen(int requests, long heldBytes) {
         long window = Math.min(MAX_BYTES, (budget.limit() - budget.used()) / FREE_BYTES_PER_WINDOW_BYTE);

@@ -9,11 +9,14 @@ import java.util.function.Predicate;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Props;
 
-/** A node's part in Redis's publish and subscribe. Its primaries need it even if it has no Redis port. */
+/**
+ * The parts of a node that implement Redis pub/sub. A node needs them even without a Redis port, because its primaries
+ * run scripts and transactions that publish messages.
+ */
 public record PubSub(Broadcaster broadcaster, SubscriberCounts subscribers, CommittedMessages committed) {
     /**
      * @param listenerProps selects the dispatcher on which messages are delivered
-     * @param isGone whether a partition's table was dropped
+     * @param isDropped whether a partition's table was dropped
      */
     public static PubSub start(
             ActorSystem<?> system,
@@ -21,10 +24,10 @@ public record PubSub(Broadcaster broadcaster, SubscriberCounts subscribers, Comm
             ClusterHealth health,
             Props listenerProps,
             NodeClock clock,
-            Predicate<PartitionId> isGone) {
+            Predicate<PartitionId> isDropped) {
         var broadcaster = new Broadcaster(system, network, health, listenerProps);
         var subscribers = new SubscriberCounts(network.self(), broadcaster, health, HeapShare.PUB_SUB.bytes() / 4);
-        var committed = new CommittedMessages(broadcaster, subscribers, clock, isGone);
+        var committed = new CommittedMessages(broadcaster, subscribers, clock, isDropped);
         broadcaster.listen(subscribers);
         broadcaster.listen(committed);
         broadcaster.start();

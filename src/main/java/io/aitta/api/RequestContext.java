@@ -25,7 +25,7 @@ public final class RequestContext {
 
     private static final AtomicLong LAST_ID = new AtomicLong();
 
-    /** Null if the request is not counted. */
+    /** The metrics of the request's method or command; null if the request is not counted. */
     final RequestMetrics.Operation operation;
 
     public final RequestIds origin;
@@ -34,18 +34,18 @@ public final class RequestContext {
 
     /** The name of the table in the request; empty until it is known. */
     private String table = "";
-    /** Null if the request is not for a single partition. */
+    /** The partition that the request is for; null unless there is exactly one. */
     private PartitionId partition;
-    /** Null if the request is not for a single key. */
+    /** The key that the request is for; null unless there is exactly one. */
     private byte[] key;
 
     /** The encoded operation of a write to one partition; null for other requests. */
     private byte[] write;
-    /** Null unless the request is a Redis command that SLOWLOG may show. */
+    /** Describes the request for SLOWLOG; null unless it is a Redis command that SLOWLOG may show. */
     private Supplier<SlowLog.Command> command;
-    /** Generated lazily. */
+    /** The generated request id, used if the client has sent none; null until it is first needed. */
     private String requestId;
-    /** Null if the primary has not reported them. */
+    /** The duration of each stage of a write; null unless the primary has reported the durations. */
     private volatile WriteStages stages;
 
     /** Creates a context without a client-supplied request id or trace. */
@@ -82,7 +82,7 @@ public final class RequestContext {
         table = named;
     }
 
-    /** Stores the partition that the request is for, and its key, or null if it has several. */
+    /** Stores the partition and the key that the request is for. The key is null if the request has several. */
     public void setKey(PartitionId of, byte[] ofKey) {
         table = of.table();
         partition = of;

@@ -5,8 +5,8 @@ import org.apache.pekko.http.javadsl.model.HttpHeader;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * The ids from a request's headers, used to correlate client and server logs. In a streaming session they apply to all
- * calls.
+ * The ids from a request's headers, used to correlate client and server logs. The ids of a stream session apply to all
+ * its calls.
  *
  * @param requestId the header {@code x-request-id}; null if missing or unsuitable for a log
  * @param traceparent the header of that name (W3C Trace Context), well-formed; null if missing
@@ -42,7 +42,7 @@ public record RequestIds(String requestId, String traceparent) {
         return this;
     }
 
-    /** Empty if there is none. */
+    /** The trace id within {@code traceparent}; empty if the request has no such header. */
     String traceId() {
         return traceparent == null ? "" : traceparent.substring(3, 35);
     }

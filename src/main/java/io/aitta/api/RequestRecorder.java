@@ -29,7 +29,8 @@ public final class RequestRecorder {
     }
 
     /**
-     * The metrics of a method, under a name such as {@code multi_get}. Names of health checks start with their service.
+     * The metrics of a gRPC method, under a name such as {@code multi_get}. The name of a method that is not Aitta's
+     * own starts with its service, as in {@code health_check}.
      */
     public RequestMetrics.Operation operation(MethodDescriptor method) {
         boolean isOurs = method.getFile().getPackage().startsWith("aitta.");
@@ -76,12 +77,12 @@ public final class RequestRecorder {
         context.operation.streamEnded(outcome);
     }
 
-    private void ended(RequestContext context, Outcome outcome, String word, long nanos) {
+    private void ended(RequestContext context, Outcome outcome, String outcomeName, long nanos) {
         context.operation.ended(context.table(), outcome, nanos);
         var command = context.command();
         boolean slow = (context.operation.kind() != Kind.OTHER || command != null) && slowLog.isSlow(nanos);
         if (slow || tracing.isOn()) {
-            var request = slowRequest(context, word, nanos);
+            var request = slowRequest(context, outcomeName, nanos);
             if (slow) {
                 slowLog.add(request, command == null ? null : command.get());
             }

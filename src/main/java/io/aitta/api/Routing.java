@@ -15,20 +15,22 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /**
- * Provides the {@link RoutingTable} of the current topology. That may lag behind a split, so every read is prepared
- * to be {@linkplain #isMisrouted misrouted}, and is then planned again with {@linkplain #refresh newer routes}. Writes are
- * redirected by their lanes.
- * Thread-safe.
+ * Provides the {@link RoutingTable} of the current topology. This node's topology may lag behind a split, so any read
+ * can be {@linkplain #isMisrouted misrouted}, and is then planned again with {@linkplain #refresh newer routes}.
+ * Misrouted writes are redirected by their lanes. Thread-safe.
  */
 public final class Routing {
-    /** The routes may be right and the replica behind them. No topology announces that it has caught up. */
+    /**
+     * The longest pause before a misrouted read is retried. Waiting for a newer topology is not enough: the routes may
+     * be right while the replica lags behind them, and no topology change announces that it has caught up.
+     */
     private static final long RETRY_MILLIS = 50;
 
     private final TopologySource topology;
     private final SlotRule slotRule = new SlotRule(this);
 
     private volatile RoutingTable table;
-    /** Shared by all requests that wait for routes. */
+    /** Completes when misrouted requests should be retried. Shared by all of them, and guarded by {@code this}. */
     private CompletableFuture<Void> nextAttempt = CompletableFuture.completedFuture(null);
 
     public Routing(TopologySource topology) {
@@ -55,7 +57,7 @@ public final class Routing {
         return slotRule;
     }
 
-    /** Whether a partition says that it does not own the slots of a read. */
+    /** Whether a response is the rejection of a partition that does not own the slots of the read. */
     public static boolean isMisrouted(Object reply) {
         return reply instanceof Rejection rejection && rejection.reason() == ErrorReason.WRONG_PARTITION;
     }
@@ -110,7 +112,7 @@ public final class Routing {
     /**
      * The destination of a request for one slot.
      *
-     * @param knownEpoch the epoch that the client knows; 0 if none
+     * @param knownEpoch the topology epoch that the client knows; 0 if none
      */
     public record Target(Routing routing, TableRoutes table, int slot, long knownEpoch) {
         public PartitionId partition() {
@@ -122,7 +124,7 @@ public final class Routing {
         }
 
         /**
-         * Reads from the owner of the slot.
+         * Reads from the partition that owns the slot, and retries with newer routes if the read is misrouted.
          *
          * @return fails with an {@link ApiException} if the read was rejected
          */
@@ -144,7 +146,7 @@ public final class Routing {
             });
         }
 
-        /** The header of the response of a partition, which has executed the request at a log index. */
+        /** Builds the response header for a request that a partition has executed at this log index. */
         public ResponseHeader header(PartitionId partition, long index) {
             return routing.now().header(knownEpoch, partition, index);
         }

@@ -87,8 +87,8 @@ public final class RoutingTable {
     }
 
     /**
-     * Empty if this node cannot reach a majority: it is probably the isolated one, and must not steer clients away from
-     * the others.
+     * The ids of the nodes to which clients should not be sent. Empty if this node cannot reach a majority: then this
+     * node is probably the one that is isolated, and must not steer clients away from the others.
      */
     private static Set<String> unreachable(Topology topology) {
         if (isCutOff(topology)) {
@@ -122,7 +122,7 @@ public final class RoutingTable {
                 .count();
     }
 
-    /** Whether a node is in the zones of a table's voters. True if the table names none, or does not exist. */
+    /** Whether a node is in one of a table's voter zones. True if the table has no voter zones, or does not exist. */
     public boolean isInVoterZones(String node, String table) {
         return !hasTable(table)
                 || Zones.allow(tables.get(table).table.getVoterZonesList(), zones.getOrDefault(node, ""));
@@ -140,8 +140,8 @@ public final class RoutingTable {
     }
 
     /**
-     * A checksum that identifies the cluster in tokens and cursors. Another cluster may have a table with the same name
-     * and epoch.
+     * A checksum that identifies the cluster in watch tokens and scan cursors. It is needed because another cluster may
+     * have a table with the same name and table epoch.
      */
     private static int clusterHash(Topology topology) {
         var crc = new CRC32C();
@@ -161,6 +161,10 @@ public final class RoutingTable {
         return tables.containsKey(name);
     }
 
+    /**
+     * Whether a partition's table was dropped, and perhaps created again. False for a table that is newer than this
+     * topology.
+     */
     public boolean isDropped(PartitionId partition) {
         TableRoutes routes = tables.get(partition.table());
         return partition.tableEpoch() <= topology.getEpoch()
@@ -185,7 +189,10 @@ public final class RoutingTable {
     }
 
     /**
-     * @param knownEpoch the epoch that the client knows; 0 if none, in which case no route is included
+     * Builds the header of a response from one partition. It includes the route to the partition if the client's
+     * topology is older than this one.
+     *
+     * @param knownEpoch the topology epoch that the client knows; 0 if none, in which case no route is included
      * @param index the partition's log index
      */
     public ResponseHeader header(long knownEpoch, PartitionId partition, long index) {
@@ -207,7 +214,7 @@ public final class RoutingTable {
                 .build();
     }
 
-    /** The highest log index of each partition that has applied or ordered one of these writes. */
+    /** For each partition, the highest log index at which one of these writes was applied or, if FAST, appended. */
     public static List<Position> positions(List<Response> responses) {
         var indexes = new TreeMap<PartitionId, Long>();
         responses.forEach(
@@ -258,7 +265,10 @@ public final class RoutingTable {
             return clusterHash;
         }
 
-        /** The epoch of the topology that this node knows. A table with the same name may have been created since. */
+        /**
+         * The topology epoch from which these routes were built. The table may have been dropped and created again in a
+         * later epoch.
+         */
         public long knownEpoch() {
             return knownEpoch;
         }
@@ -271,7 +281,7 @@ public final class RoutingTable {
             return table.getName();
         }
 
-        /** The epoch in which the table was created. */
+        /** The topology epoch in which the table was created. It tells apart tables that have had the same name. */
         public long tableEpoch() {
             return table.getCreatedEpoch();
         }
@@ -280,12 +290,12 @@ public final class RoutingTable {
             return ids.length;
         }
 
-        /** The number of forced recoveries. After each, a log index may name another entry than before. */
+        /** The number of forced recoveries of the table. After one, a log index may refer to a different entry. */
         public int recoveries() {
             return table.getRecoveries();
         }
 
-        /** Whether a split has created the partition, so that its log begins in that of its parent. */
+        /** Whether the partition was created by a split. If so, its earlier history is in its parent's log. */
         public boolean hasParent(int partition) {
             return children.get(partition);
         }
@@ -309,7 +319,9 @@ public final class RoutingTable {
         }
 
         /**
-         * @param slot may be {@link SlotRule#SEVERAL}
+         * Returns the partition that owns a slot.
+         *
+         * @param slot may be {@link SlotRule#SEVERAL} if the table has only one partition
          * @throws ApiException if the table was split while a request for several slots was in flight
          */
         public PartitionId idOfSlot(int slot) {
@@ -329,9 +341,9 @@ public final class RoutingTable {
         }
 
         /**
-         * The id of the node to which clients should send a partition's requests; empty if there is none. Without an
-         * orchestrator, the topology keeps naming a lost primary. Then this is a reachable voter, which forwards to the
-         * newly elected one.
+         * The id of the node to which clients should send a partition's requests; empty if there is none. Normally that
+         * node has the primary. While there is no orchestrator, the topology keeps naming a primary that is lost; the
+         * result is then a reachable voter, which forwards requests to the newly elected primary.
          */
         public String entryNodeOf(int partition) {
             return entryNodes[partition] == null ? "" : entryNodes[partition];
@@ -351,7 +363,7 @@ public final class RoutingTable {
             return Write.toKeys(idOfSlot(slot), slot, operation);
         }
 
-        /** A write to all keys in a range of slots, for each partition that has some. */
+        /** Returns one write to all keys for each partition that owns any slot in the range. */
         public List<Write> writeAll(SlotRange range, byte[] operation) {
             return partitionsIn(range)
                     .mapToObj(partition -> Write.toAllKeys(id(partition), slotsOf(partition), operation))
@@ -380,7 +392,7 @@ public final class RoutingTable {
             };
         }
 
-        /** Unspecified if it was never set, which means the same as auto. */
+        /** The table's Redis mode. It is UNSPECIFIED if it was never set, which means the same as AUTO. */
         public RedisMode redisMode() {
             return table.getOptions().getRedisMode();
         }
@@ -389,7 +401,11 @@ public final class RoutingTable {
             return table.getOptions().getKeyspaceEvents();
         }
 
-        /** @param nodesLimit the node's own limit, which also applies */
+        /**
+         * The size limit for a value: the smaller of the table's limit, if it has one, and the node's.
+         *
+         * @param nodesLimit the node's limit in bytes
+         */
         public int maxValueBytes(int nodesLimit) {
             int own = table.getOptions().getMaxValueBytes();
             return own == 0 || Integer.compareUnsigned(own, nodesLimit) > 0 ? nodesLimit : own;

@@ -40,23 +40,29 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The cluster's scripts by {@link Owner} and SHA-1, for all tables. They are stored in {@code _meta}, and cached here. Data stays
- * available without {@code _meta}: cached scripts and EVAL still work, and EVALSHA of other scripts gets NOSCRIPT, upon
- * which clients send the source. Thread-safe.
+ * The cluster's Lua scripts by {@link Owner} and SHA-1, for all tables. They are stored in Redis hashes of the table
+ * {@code _meta}, and cached here. Scripts stay usable while {@code _meta} is unavailable: cached scripts and EVAL still
+ * work, and EVALSHA of any other script gets NOSCRIPT, to which clients respond by sending the source. Thread-safe.
  */
 public final class ScriptRegistry {
-    /** The capacity of each hash. The oldest scripts are evicted. */
+    /** The capacity of each hash of scripts in {@code _meta}. Beyond it, the oldest scripts are evicted. */
     private static final int STORED_BYTES = 16 << 20;
 
     private static final int CACHED_BYTES = 4 << 20;
 
-    /** What a script counts for, beyond its size. */
+    /** The bytes that are added to a script's size for the capacity limits and the rate limit. */
     private static final int OVERHEAD_BYTES = 2048;
 
-    /** Protects the orchestrator's writes from a flood of new scripts. */
+    /**
+     * The rate limit for storing each owner's scripts, so that a flood of new scripts cannot delay the orchestrator's
+     * writes to {@code _meta}.
+     */
     private static final int STORED_BYTES_PER_SECOND = 1 << 20;
 
-    /** A cached script that is used is looked up this often, in the background, to notice SCRIPT FLUSH. */
+    /**
+     * How often a cached script that is in use is looked up in {@code _meta}, in the background, so that this node
+     * notices a SCRIPT FLUSH on another node.
+     */
     private static final long RECHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -71,7 +77,11 @@ public final class ScriptRegistry {
             .setMaxValueBytes(Scripts.MAX_SOURCE_BYTES)
             .build();
 
-    /** Besides the sources, a hash has their total size, and a queue of their SHAs in numbered fields. */
+    /**
+     * Stores a script in a hash, and evicts the oldest ones beyond the capacity. The hash maps each SHA-1 to its
+     * source. It also has the total size in the field {@code bytes}, and a queue of the SHA-1s in the fields numbered
+     * {@code head + 1} to {@code tail}.
+     */
     private static final Script STORE = Scripts.of(
                     ByteString.copyFromUtf8(
                             """
@@ -94,13 +104,16 @@ public final class ScriptRegistry {
     private static final String LOADED = "scripts/loaded/";
     private static final String EVALUATED = "scripts/evaluated/";
 
-    /** The size of a page of {@link #list}, before its last script. */
+    /** The size at which a page of {@link #list} ends. The page's last script may exceed it. */
     private static final int PAGE_BYTES = 1 << 20;
 
-    /** A position in the queue of a hash, and the name of the hash. */
+    /** The format of a cursor of {@link #list}: a position in a hash's queue, a colon, and the name of the hash. */
     private static final Pattern CURSOR = Pattern.compile("(\\d{1,15}):(.{0," + MAX_HASH_NAME_BYTES + "})");
 
-    /** Returns the first hash that has scripts after a cursor, the position after some of them, and their sources. */
+    /**
+     * Reads the page after a cursor. It returns the name of the first hash that has further scripts, the queue position
+     * of the last script in the page, and the scripts' sources.
+     */
     private static final Script LIST = Scripts.of(
             ByteString.copyFromUtf8(
                     """
@@ -159,7 +172,7 @@ public final class ScriptRegistry {
     /**
      * Returns a page of the scripts of all owners, for a backup. Throws, or fails with, {@link ApiException}.
      *
-     * @param cursor that of the previous page; empty for the first
+     * @param cursor the cursor in the response for the previous page; empty for the first page
      */
     public CompletableFuture<ListScriptsResponse> list(String cursor) {
         var after = CURSOR.matcher(cursor.isEmpty() ? "0:" : cursor);
@@ -199,15 +212,21 @@ public final class ScriptRegistry {
                 .thenApply(done -> script.getSha());
     }
 
-    /** The scripts of the tokens with one name. Other tokens can neither see, evict nor flush them. */
+    /** The scripts that belong to one token name. Tokens with other names cannot see, evict or flush them. */
     public final class Owner {
-        /** Two hashes, so that scripts that are generated for EVAL do not evict those that were loaded. */
+        /**
+         * The name of the hash for SCRIPT LOAD. Scripts sent by EVAL go to the hash {@link #evaluated} instead, so that
+         * an application that generates scripts does not evict the loaded ones.
+         */
         private final String loaded;
 
         private final String evaluated;
         private final Quota stores = new Quota(STORED_BYTES_PER_SECOND, System::nanoTime);
 
-        /** Compiling can take seconds. It must delay neither {@code _meta} nor other owners, and take one core at most. */
+        /**
+         * Compiles this owner's scripts, one at a time, before they are stored. Compiling can take seconds, so it must
+         * not delay {@code _meta} or other owners, and must use at most one core.
+         */
         private final Executor compiler = MoreExecutors.newSequentialExecutor(work -> {
             var thread = new Thread(work, "aitta-script-compiler");
             thread.setDaemon(true);
@@ -220,10 +239,10 @@ public final class ScriptRegistry {
         }
 
         /**
-         * Turns a command that {@link #isEval} into the one that a primary runs, with its script attached. Throws, or fails
-         * with, {@link RedisException}.
+         * Converts EVAL or one of its variants ({@link #isEval}) to the command that the primary runs: EVALSHA or
+         * EVALSHA_RO with the script attached. Throws, or fails with, {@link RedisException}.
          *
-         * @param arguments those after the name; at least one
+         * @param arguments the arguments after the command's name; at least one
          */
         public CompletableFuture<RedisCommand> resolve(String name, List<ByteString> arguments) {
             var found = name.startsWith("evalsha") ? find(shaIn(arguments.get(0))) : register(arguments.get(0));
@@ -245,7 +264,10 @@ public final class ScriptRegistry {
                     }));
         }
 
-        /** The script runs even if it cannot be stored. If it does not compile, its primary says so. */
+        /**
+         * Caches the script of an EVAL, and tries to store it. The result is the script even if storing fails. If the
+         * script does not compile, the primary that runs it reports the error.
+         */
         private CompletableFuture<Script> register(ByteString source) {
             return cached(Scripts.sha(source), () -> register(source)).orElseGet(() -> {
                 var script = remember(Scripts.of(source));
@@ -264,7 +286,7 @@ public final class ScriptRegistry {
                     .thenApply(stored -> remember(script).getSha());
         }
 
-        /** Returns the integer 1 or 0 for each. */
+        /** Serves SCRIPT EXISTS: returns, for each SHA-1, the integer 1 if the script is stored and 0 if not. */
         public CompletableFuture<List<RedisReply>> exist(List<ByteString> shas) {
             return read("hexists", shas.stream().map(ScriptRegistry::shaIn).toList());
         }
@@ -279,7 +301,11 @@ public final class ScriptRegistry {
             return script;
         }
 
-        /** @param ifGone runs later if the cached script turns out not to be stored */
+        /**
+         * Returns a script from the cache, and checks in the background that it is still stored if that is due.
+         *
+         * @param ifGone runs later if the cached script turns out not to be stored
+         */
         private Optional<CompletableFuture<Script>> cached(String sha, Runnable ifGone) {
             var cached = cache.getIfPresent(new Key(this, sha));
             if (cached != null && System.nanoTime() - cached.checkedNanos() > RECHECK_NANOS) {
@@ -308,7 +334,10 @@ public final class ScriptRegistry {
                     .thenCompose(compiled -> write(command.setScript(STORE)));
         }
 
-        /** Reads each script's field, from the hash that has it. */
+        /**
+         * Runs the command {@code name} (HGET or HEXISTS) for each SHA-1 on both hashes, and returns the reply from the
+         * hash that has the script.
+         */
         private CompletableFuture<List<RedisReply>> read(String name, List<String> shas) {
             var gets = shas.stream()
                     .flatMap(sha -> Stream.of(command(name, loaded, sha), command(name, evaluated, sha)))
@@ -329,7 +358,7 @@ public final class ScriptRegistry {
         }
     }
 
-    /** Empty, which names no script, if the argument cannot be a SHA-1. */
+    /** The SHA-1 in lower case. If the argument has the wrong length, the empty string, which matches no script. */
     private static String shaIn(ByteString argument) {
         return argument.size() == SHA_LENGTH ? argument.toStringUtf8().toLowerCase(Locale.ROOT) : "";
     }

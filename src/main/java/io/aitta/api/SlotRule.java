@@ -18,9 +18,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Decides which keys one atomic request may have. In a sharded table they need one slot, even while the table has one
- * partition, so that no split can break an application. A single-partition table takes any keys; its requests that
- * rely on this are counted, for the operator who wants to convert it. Thread-safe.
+ * Decides which keys one atomic request may have. In a sharded table, all keys must have the same slot, even while the
+ * table has only one partition, so that a later split cannot break an application. A single-partition table allows any
+ * keys. Its cross-slot requests are counted, so that an operator can tell whether it is safe to convert the table to a
+ * sharded one. Thread-safe.
  */
 public final class SlotRule {
     /** The slot of a request whose keys have different slots. */
@@ -89,7 +90,7 @@ public final class SlotRule {
                 + "' is sharded, so the keys of an atomic request need one hash slot, as keys with the same {tag} have";
     }
 
-    /** Names the first key, and some of those in other slots. */
+    /** Builds the CROSS_SLOT error, which names the first key and some of the keys in other slots. */
     private static ApiException crossSlot(TableRoutes table, List<ByteString> keys) {
         int first = slotOf(keys.get(0));
         var apart = new LinkedHashSet<>(keys.subList(0, 1));

@@ -18,8 +18,9 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * How many Redis subscribers each node has for each channel and pattern. A script needs the result of PUBLISH while it
- * runs, and cannot wait for other nodes. Each node broadcasts its changes, and all its counts if a node may have missed some.
- * Only the results depend on this, never the delivery of a message. Thread-safe.
+ * runs, and cannot wait for other nodes. So each node broadcasts every change of its counts, and broadcasts all its
+ * counts when another node may have missed a change. The counts affect only the number that PUBLISH returns in a script
+ * or transaction, never the delivery of a message. Thread-safe.
  */
 public final class SubscriberCounts implements Broadcaster.Listener {
     private static final int ENTRY_BYTES = 320;
@@ -36,7 +37,7 @@ public final class SubscriberCounts implements Broadcaster.Listener {
     private final Map<Subscriber, Integer> own = new HashMap<>();
     private CompletableFuture<?> announced = CompletableFuture.completedFuture(null);
 
-    /** @param maxBytes the memory for the names of all nodes' channels and patterns */
+    /** @param maxBytes the memory limit for the names of all nodes' channels and patterns */
     public SubscriberCounts(NodeId self, Broadcaster broadcaster, ClusterHealth health, long maxBytes) {
         this.self = self;
         this.broadcaster = broadcaster;
@@ -55,7 +56,7 @@ public final class SubscriberCounts implements Broadcaster.Listener {
         return nodes.values().stream().mapToLong(node -> node.bytes).sum();
     }
 
-    /** Completes when the connected nodes know all changes so far. Never fails. */
+    /** Completes when all connected nodes have received this node's changes so far. Never fails. */
     public synchronized CompletableFuture<?> announced() {
         return announced;
     }
@@ -115,7 +116,12 @@ public final class SubscriberCounts implements Broadcaster.Listener {
         return node.equals(self) || health.isConnected(node);
     }
 
-    /** The subscribers of one channel or pattern, which differ in their permissions. Immutable. */
+    /**
+     * The subscriptions to one channel or pattern. Immutable.
+     *
+     * @param pattern null for a channel
+     * @param subscribers the number of subscriptions for each set of permissions
+     */
     private record Topic(Glob pattern, Map<Subscriber, Integer> subscribers) {
         int readersOf(String table) {
             int count = 0;
@@ -127,7 +133,10 @@ public final class SubscriberCounts implements Broadcaster.Listener {
             return count;
         }
 
-        /** The subscribers of a slow pattern get no message, but are disconnected. */
+        /**
+         * Whether the pattern matches. A pattern that is too slow to evaluate counts as no match, because its
+         * subscribers are disconnected instead of getting the message.
+         */
         boolean matches(byte[] channel) {
             try {
                 return pattern.matches(channel, () -> {
@@ -139,11 +148,11 @@ public final class SubscriberCounts implements Broadcaster.Listener {
         }
     }
 
-    /** Only the broadcaster's listener changes it. */
+    /** The subscriptions on one node. Modified only on the thread of the broadcaster's listener. */
     private static final class Node {
         private final Map<Subscriber.Kind, Map<ByteString, Topic>> topics = new EnumMap<>(Subscriber.Kind.class);
         private volatile long bytes;
-        /** The subscriptions for whose names there was no memory. */
+        /** The number of subscriptions that are missing from {@link #topics} because the memory limit was reached. */
         private volatile int unlisted;
 
         Node() {
@@ -185,7 +194,8 @@ public final class SubscriberCounts implements Broadcaster.Listener {
                     count += readers > 0 && pattern.matches(name) ? readers : 0;
                 }
             }
-            // Programs conclude from 0 that nobody listens, so in doubt somebody does.
+            // Applications take 0 to mean that nobody is listening. An unlisted subscription might match, so report at
+            // least 1 if there is any.
             return unlisted > 0 ? Math.max(1, count) : count;
         }
     }

@@ -12,8 +12,8 @@ public final class TableNames {
     private TableNames() {}
 
     /**
-     * Returns the error for a table that does not exist. If no table can have this name, the error says that. A node
-     * without a topology does not know the tables yet, so its error is temporary.
+     * Returns the error for a table that does not exist, or BAD_TABLE_NAME if the name is not valid. A node that has no
+     * topology yet does not know the tables, so it returns a retryable error instead.
      */
     public static ApiException unknown(String name, Topology topology) {
         if (!Names.isTable(name)) {

@@ -16,12 +16,12 @@ import org.apache.pekko.util.ByteString;
 
 /** The TLS stage of the gRPC and HTTP ports, with plain bytes on both sides. */
 public final class TlsLayer {
-    /** The elements that are buffered in each direction. They are not charged to the memory budget. */
+    /** The number of stream elements buffered in each direction. They are not charged to the memory budget. */
     private static final int BUFFER = 4;
 
     private TlsLayer() {}
 
-    /** @param engines called for each connection, so that it gets the certificate that was loaded last */
+    /** @param engines called for each connection, so that a new connection uses the most recently loaded certificate */
     public static BidiFlow<ByteString, ByteString, ByteString, ByteString, NotUsed> of(Supplier<SSLEngine> engines) {
         Flow<ByteString, SslTlsOutbound, NotUsed> wrap =
                 Flow.of(ByteString.class).map(SendBytes::new);

@@ -6,8 +6,8 @@ import java.util.function.Consumer;
 /** The topology as this node knows it. Thread-safe. */
 public interface TopologySource {
     /**
-     * Returns the current topology: the same object until there is a newer one. Before the first one, this is an empty
-     * topology of epoch 0. Must be cheap, because every request calls it.
+     * Returns the current topology: the same object until there is a newer one. Until the node has received a topology,
+     * this is an empty one with topology epoch 0. Must be cheap, because every request calls it.
      */
     Topology current();
 

@@ -12,8 +12,8 @@ public sealed interface BinlogEvent {
     /**
      * The replica entered a term, and may have voted in it. Following a primary counts as a vote for it.
      *
-     * @param leaseNanos the lease of the last primary that it followed, in this or an earlier term; 0 if it has never
-     *     followed one
+     * @param leaseNanos the lease duration of the last primary that the replica followed, in this or an earlier term; 0
+     *     if it has never followed a primary
      */
     record BallotCast(Term term, Optional<NodeId> votedFor, long leaseNanos) implements BinlogEvent {}
 
@@ -24,7 +24,7 @@ public sealed interface BinlogEvent {
      *
      * @param term the term of that primary
      * @param acknowledged the highest index that may have been committed with this replica's acknowledgement
-     * @param hasSnapshot whether a snapshot has been installed since
+     * @param hasSnapshot whether the replica has installed a snapshot since it lost its vote
      */
     record VoteLost(NodeId primary, Term term, LogIndex acknowledged, boolean hasSnapshot) implements BinlogEvent {}
 
@@ -36,7 +36,10 @@ public sealed interface BinlogEvent {
     /** Consecutive entries. They replace everything in the log from the index of the first one on. */
     record Appended(List<Entry> entries) implements WithEntries {}
 
-    /** The store is durable up to {@code index}. Entries before {@code keepFrom} are dropped from the log. */
+    /**
+     * The store is durable up to the entry with this {@code index} and {@code term}. Entries before {@code keepFrom}
+     * are dropped from the Raft log.
+     */
     record CheckpointTaken(LogIndex index, Term term, LogIndex keepFrom) implements BinlogEvent {}
 
     /** The store was replaced by another replica's state as of {@code index}. */
@@ -48,6 +51,6 @@ public sealed interface BinlogEvent {
      */
     record HistoryFetched(List<Entry> entries) implements WithEntries {}
 
-    /** The entries up to {@code to} are removed from the binlog. The protocol ignores this event. */
+    /** The entries up to and including {@code to} are removed from the binlog. The protocol ignores this event. */
     record HistoryTrimmed(LogIndex to, long nowMillis) implements BinlogEvent {}
 }

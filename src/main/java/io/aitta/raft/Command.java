@@ -17,7 +17,7 @@ public sealed interface Command {
 
     Noop NOOP = new Noop();
 
-    /** The approximate size on disk and in messages. */
+    /** The approximate size of this command in bytes, on disk and in messages. */
     default int size() {
         return this instanceof Data data ? data.batch().length + 32 : 64;
     }

@@ -8,12 +8,15 @@ public sealed interface Effect {
     record Apply(LogIndex from, LogIndex to) implements Effect {}
 
     /**
-     * This step's proposal was appended at this position. It might never commit, so check the entry's term on
-     * {@link Apply}.
+     * The proposal or membership change of this step was appended to the log at {@code index}. The entry might never
+     * commit, so on {@link Apply}, check that the entry at this index still has {@code term}.
      */
     record Accepted(LogIndex index, Term term) implements Effect {}
 
-    /** The proposal, transfer or change of this step was declined. Nothing happened. */
+    /**
+     * The input of this step (a proposal, primary transfer, membership change or forced recovery) was rejected, and has
+     * had no effect.
+     */
     record Declined(Reason reason, String message) implements Effect {}
 
     /**
@@ -25,10 +28,12 @@ public sealed interface Effect {
     /** Starts or resumes a snapshot transfer from {@code from}. Ignored while such a transfer is in progress. */
     record FetchSnapshot(NodeId from) implements Effect {}
 
-    /** Replaces the store's data with the snapshot, before the events of the step are persisted. */
+    /**
+     * Replaces the store's data with the fetched snapshot. This happens before the events of the step are persisted.
+     */
     record InstallSnapshot(LogIndex index) implements Effect {}
 
-    /** Discards the snapshot, because the replica has caught up without it. */
+    /** Discards the fetched snapshot, for example because the replica has caught up without it. */
     record DiscardSnapshot() implements Effect {}
 
     /**
@@ -47,7 +52,9 @@ public sealed interface Effect {
         TRANSFERRING,
         /** Too many entries are uncommitted. Retry after the next commit. */
         WINDOW_FULL,
-        /** An earlier membership change is not committed yet, or no entry of this term is. */
+        /**
+         * An earlier membership change is not committed yet, or the primary has not committed an entry of its own term.
+         */
         CHANGE_IN_PROGRESS,
         NOT_A_MEMBER,
         ALREADY_A_MEMBER,

@@ -8,8 +8,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A replica's part in elections: for whom it votes, when it stands, and how it counts votes. {@link RaftNode} has the role,
- * and the diagram of its transitions. The state of this class is lost in a crash.
+ * A replica's part in elections: for whom it votes, when it stands for election, and how it counts votes.
+ * {@link RaftNode} has the role, and the diagram of its transitions. The state of this class is lost in a crash.
  *
  * <p>Slowness alone should not make an election fail. A failed election costs each voter an fsync and more messages, so on
  * an overloaded node every failure would cause the next. Three rules make that rare:
@@ -17,8 +17,8 @@ import java.util.Set;
  * <ul>
  *   <li>When votes are late, the candidate requests them again in the same term. Only a rejection or a change in the
  *       reachability of a voter makes it start over.
- *   <li>Two replicas do not grant each other's pre-votes ({@link #goesFirst}). Otherwise both would become candidates
- *       and split the vote whenever a message takes longer than {@link RaftConfig#staggerNanos}.
+ *   <li>Two replicas do not grant each other's pre-votes ({@link #takesPrecedenceOver}). Otherwise both would become
+ *       candidates and split the vote whenever a message takes longer than {@link RaftConfig#staggerNanos}.
  *   <li>A replica that has granted a rival's pre-vote or vote does not stand against that rival with the help of a third
  *       voter ({@link #yieldsToRival}). The rival is usually about to win, or has won and is only slow to say so.
  * </ul>
@@ -27,14 +27,15 @@ final class Election {
     private static final long NEVER = RaftNode.NEVER;
 
     /**
-     * After more rejections by voters on which it does not count, a candidate starts over. Otherwise two candidates would
-     * wait for ever for a third voter that grants pre-votes, but cannot write its vote.
+     * A candidate starts over with a pre-vote after more than this many rejections by voters that are not in
+     * {@link #awaitedVoters}. Otherwise two candidates that reject each other would wait forever for a third voter that
+     * grants pre-votes, but cannot write its vote to disk.
      */
     private static final int MAX_IGNORED_REJECTIONS = 4;
 
     /**
-     * A replica yields to a rival for this many timeouts, which take at least 2 s by default. After that, the rival counts
-     * as stuck, although its node is reachable.
+     * The number of election timeouts for which a replica yields to a rival candidate ({@link #yieldsToRival}). They
+     * take at least 2 s by default. After that, the rival is considered stuck, although its node is reachable.
      */
     private static final int MAX_YIELDS = 3;
 
@@ -45,25 +46,37 @@ final class Election {
     private final SafetyRules rules;
     private final Jitter jitter;
 
-    /** Until this time, this replica votes only for the primary to which it has promised a lease. */
+    /**
+     * The end of this replica's lease promise, in monotonic nanoseconds. Until then, it rejects pre-votes and vote
+     * requests, except in a primary transfer.
+     */
     private long promiseUntil = Long.MIN_VALUE;
-    /** When this replica starts an election, unless it hears from a primary first. */
+    /**
+     * The time at which this replica starts or repeats an election, unless it hears from a primary first;
+     * {@link #NEVER} if no election is scheduled.
+     */
     private long electionAt = NEVER;
 
-    /** Until this time, pre-votes are repeated quickly, because the other voters are only just starting. */
+    /**
+     * Until this time, pre-votes are repeated at short intervals and without backoff, because a split has just created
+     * the group and the other voters may not have started yet.
+     */
     private long eagerUntil = Long.MIN_VALUE;
 
     /** How often this replica has sent pre-votes, or repeated its vote request, since the group last had a primary. */
     private int attempts;
 
     private final Set<NodeId> votes = new HashSet<>();
-    /** The newest committed entry that another voter has reported in its response to a pre-vote. */
+    /**
+     * The term and index of the newest entry that is known to be committed, from a voter's response to a pre-vote or
+     * from {@link Input.Committed}. This replica supports no candidate whose log ends before that entry.
+     */
     private Term reportedCommitTerm = Term.ZERO;
 
     private LogIndex reportedCommitIndex = LogIndex.ZERO;
     /**
-     * For a pre-candidate, the reachable voters that have not responded yet. For a candidate, the voters on which it
-     * counts: those that have granted its pre-vote, or all voters in a primary transfer.
+     * For a pre-candidate, the reachable voters that have not responded to its pre-vote yet. For a candidate, the
+     * voters whose votes it expects: the voters that granted its pre-vote, or all voters in a primary transfer.
      */
     private final Set<NodeId> awaitedVoters = new HashSet<>();
 
@@ -71,11 +84,14 @@ final class Election {
     private PeerMessage.RequestVote voteRequest;
     /** How often {@link #voteRequest} has been rejected. */
     private int rejections;
-    /** When this replica cast the vote that is being persisted; NEVER if there is none. */
+    /**
+     * The time at which this replica cast the vote that is now being persisted; {@link #NEVER} if no vote is being
+     * persisted.
+     */
     private long votedAt = NEVER;
     /** The last rival whose pre-vote or vote this replica has granted since the group last had a primary, or null. */
     private NodeId supportedRival;
-    /** How many timeouts have passed since the group last had a primary, at which this replica yielded to a rival. */
+    /** How often this replica has yielded to a rival at an election timeout, since the group last had a primary. */
     private int yields;
 
     Election(RaftNode raft, Jitter jitter) {
@@ -94,7 +110,7 @@ final class Election {
         promiseUntil = Math.max(promiseUntil, time);
     }
 
-    /** Only when the primary is known to have released its lease. */
+    /** Cancels the lease promise. This is safe only if the primary is known to have released its lease. */
     void releasePromise() {
         promiseUntil = Long.MIN_VALUE;
     }
@@ -115,7 +131,7 @@ final class Election {
                 && rules.mayLead(preVote.term(), preVote.lastTerm())
                 && !rules.promiseBinds(promiseUntil, now)
                 && rules.isUpToDate(preVote.lastTerm(), preVote.lastIndex(), state.log());
-        if (granted && goesFirst(from, preVote)) {
+        if (granted && takesPrecedenceOver(from, preVote)) {
             granted = false;
             if (awaitedVoters.contains(from)) {
                 // The rival may have started after this replica's pre-vote was sent.
@@ -131,11 +147,16 @@ final class Election {
     }
 
     /**
-     * Whether this pre-candidate stands instead of a rival with the same log: their pre-votes have crossed and it is
-     * the preferred voter, or it has the rival's response and is about to become a candidate. A replica that cannot be
-     * elected does not block the rival for long, because the rival's response ends the first condition.
+     * Whether this pre-candidate takes precedence over a rival with the same term and log, and so rejects the rival's
+     * pre-vote. It does in two cases:
+     *
+     * <ul>
+     *   <li>The two pre-votes have crossed, and this replica comes earlier in the order of voters. This case ends when
+     *       the rival's response arrives, so a replica that cannot be elected does not block the rival for long.
+     *   <li>The rival has responded already, and this replica is about to become a candidate.
+     * </ul>
      */
-    private boolean goesFirst(NodeId rival, PeerMessage.PreVote preVote) {
+    private boolean takesPrecedenceOver(NodeId rival, PeerMessage.PreVote preVote) {
         var voters = state.membership().voters();
         return raft.role() == Status.Role.PRE_CANDIDATE
                 && electionAt != NEVER
@@ -201,14 +222,17 @@ final class Election {
         return electionAt;
     }
 
-    /** Unlike {@link #schedule}, this gives no other voter a head start. */
+    /**
+     * Schedules an election at exactly this time. Unlike {@link #schedule}, it adds no delay in favor of the preferred
+     * voters.
+     */
     void scheduleAt(long time) {
         electionAt = time;
     }
 
     /**
-     * Schedules the next election. Voters are staggered in preference order, so that they do not compete with the
-     * first.
+     * Schedules the next election. Voters are staggered in preference order, so that the later voters do not compete
+     * with the most preferred voter.
      */
     void schedule(long earliest) {
         schedule(earliest, state.membership());
@@ -241,14 +265,17 @@ final class Election {
         }
     }
 
-    /** Ends the candidacy, if there is one, and cancels the next. */
+    /** Ends this replica's candidacy, if any, and cancels the scheduled election. */
     void cancel() {
         votes.clear();
         voteRequest = null;
         electionAt = NEVER;
     }
 
-    /** A vote is sent only when it is durable, so the duration of this replica's fsync does not count as waiting. */
+    /**
+     * Postpones the election timeout by the time that it took to persist this replica's vote. The vote or vote request
+     * is sent only after that fsync, so the other replicas have had no chance to respond during it.
+     */
     void onDurable(long now) {
         if (votedAt != NEVER && electionAt != NEVER) {
             electionAt += now - votedAt;
@@ -257,8 +284,9 @@ final class Election {
     }
 
     /**
-     * A node has become reachable or unreachable. A voter may come back with a disk that was restored to an earlier
-     * state, which only a pre-vote can detect.
+     * Called when a node has become reachable or unreachable. If the node is a voter, a candidate starts over with a
+     * pre-vote: the voter may come back with a disk that was restored to an earlier state, which only a pre-vote can
+     * detect.
      */
     void onReachabilityChanged(NodeId node) {
         if (state.membership().isVoter(node)) {
@@ -296,7 +324,9 @@ final class Election {
 
     // ---- as a candidate -----------------------------------------------------------------------------------------
 
-    /** Starts or repeats the election if it is scheduled for {@code due} or earlier. Not for a primary. */
+    /**
+     * Starts or repeats the election if it is scheduled for {@code due} or earlier. Must not be called on a primary.
+     */
     void wakeUp(long due, Ready ready, long now) {
         if (due >= electionAt) {
             var membership = state.membership();
@@ -368,7 +398,10 @@ final class Election {
         }
     }
 
-    /** Whether this pre-candidate supports a reachable rival, which has not granted its pre-vote in return. */
+    /**
+     * Whether this pre-candidate holds back its own election. It does if it has granted the pre-vote or vote of a
+     * reachable rival, and that rival has not granted this replica's pre-vote in return.
+     */
     private boolean yieldsToRival() {
         return supportedRival != null
                 && !votes.contains(supportedRival)
@@ -377,8 +410,9 @@ final class Election {
     }
 
     /**
-     * Whether this replica may stand for election. If its disk was restored to an earlier state, it may not, but it
-     * still asks for pre-votes: if it was the primary, the others must learn that it is not any more.
+     * Whether this pre-candidate may become a candidate. A replica whose disk was restored to an earlier state may not.
+     * It still requests pre-votes, because if it was the primary, that tells the other voters that it has lost the
+     * role.
      */
     private boolean mayStartElection() {
         var log = state.log();

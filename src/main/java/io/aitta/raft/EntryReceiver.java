@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The receiving side of log replication: checks that the primary's entries continue this replica's log, appends those that
- * are new, and otherwise tells the primary where to resume. {@link PrimaryRole} sends them.
+ * The receiving side of log replication: checks that the primary's entries continue this replica's log, appends those
+ * that are new, and otherwise tells the primary where to resume. {@link PrimaryRole} is the sending side.
  */
 final class EntryReceiver {
     private final RaftNode raft;
@@ -74,11 +74,11 @@ final class EntryReceiver {
             return Optional.of(log.lastIndex().next());
         }
         if (log.base().isAfter(previous)) {
-            // Entries up to the base are committed and therefore the same, unless the group was recovered by force with
-            // a shorter log.
+            // Entries up to the log's base are committed and therefore the same as the primary's, unless the group was
+            // recovered by force with a shorter log.
             long toBase = log.base().value() - previous.value();
-            boolean isTold = append.entries().size() >= toBase;
-            return isOfThisRecoveryEpoch(log.base(), append.term()) || isTold
+            boolean reachesBase = append.entries().size() >= toBase;
+            return isOfThisRecoveryEpoch(log.base(), append.term()) || reachesBase
                     ? Optional.empty()
                     : Optional.of(log.base().next());
         }
@@ -117,7 +117,7 @@ final class EntryReceiver {
         return LogIndex.max(start, raft.commit().next());
     }
 
-    /** Whether the entry is in the log, or was there and is committed. */
+    /** Whether the entry is in the log already, or precedes the log's base and so is committed. */
     private boolean isKnown(Entry entry) {
         var log = state.log();
         return log.base().isAfter(entry.index())

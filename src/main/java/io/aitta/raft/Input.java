@@ -10,20 +10,24 @@ public sealed interface Input {
     record Bootstrap(Membership membership) implements Input {}
 
     /**
-     * Joins an existing group instead of bootstrapping one. The replica may be a former member that lost its votes, so
-     * it ignores primaries with a term below {@code atLeast}. Does nothing if the replica already has newer state.
+     * Joins an existing group instead of bootstrapping a new group. The replica may be a former member whose disk was
+     * wiped, and with it the record of its votes, so it ignores primaries with a term below {@code atLeast}. Does
+     * nothing if the replica already knows its group, or has reached that term.
      */
     record Join(Term atLeast) implements Input {}
 
     /**
-     * The group has committed this entry, or a later one. If the log has it, it is applied. A replica whose log ends
-     * before it does not stand for election. The step has no events.
+     * Tells the replica that its group has committed this entry, or a later entry. If the replica's log has the entry,
+     * the log is applied up to it. If the log ends before the entry, the replica does not stand for election. The step
+     * has no events.
      */
     record Committed(LogIndex index, Term term) implements Input {}
 
     /**
-     * A split has just created the group, whose replicas start at slightly different times. The one beside the parent's
-     * primary stands for election at once, and the others give it a head start.
+     * A split has just created the group, whose replicas start at slightly different times.
+     *
+     * @param isFavorite whether this replica is on the node of the parent partition's primary. It then stands for
+     *     election at once, and the other replicas give it a head start
      */
     record Forked(boolean isFavorite) implements Input {}
 
@@ -35,11 +39,11 @@ public sealed interface Input {
     /**
      * The timer for {@link RaftNode#wakeAtNanos()} has fired. Early, late or spurious wake-ups are harmless.
      *
-     * @param dueNanos the time for which the timer was set. Later timeouts do not expire, even if their time has passed
-     *     while this input was queued, because their responses may be queued behind it
+     * @param dueNanos the time for which the timer was set. Only timeouts up to this time expire. A later timeout may
+     *     have passed while this input was queued, but the response that it waits for may be queued behind this input
      */
     record WakeUp(long dueNanos) implements Input {
-        /** Lets all timeouts expire whose time has passed. */
+        /** A wake-up at which every timeout that has passed expires. */
         public WakeUp() {
             this(Long.MAX_VALUE);
         }
@@ -57,18 +61,19 @@ public sealed interface Input {
     record ConfirmLease() implements Input {}
 
     /**
-     * Transfer the primary role to {@code target}, or to the best voter. Declined immediately if that is impossible.
-     * Otherwise {@link Status} shows the outcome: another primary, or this one again after a timeout.
+     * Transfer the primary role to {@code target}, or, if that is empty, to the reachable voter with the longest log.
+     * Declined immediately if that is impossible. Otherwise {@link Status} shows the outcome: another replica becomes
+     * primary, or this replica resumes after a timeout.
      */
     record TransferPrimary(Optional<NodeId> target) implements Input {}
 
-    /** The same step yields {@link Effect.Accepted} or {@link Effect.Declined}. */
+    /** Proposes a membership change. The same step yields {@link Effect.Accepted} or {@link Effect.Declined}. */
     record ChangeMembership(Change change) implements Input {}
 
     /**
      * The majority is permanently lost: make {@code survivors}, which include this replica, the whole group, and start
-     * an election. Entries that only the lost replicas had are lost. Declined if not all survivors are members, or if a
-     * majority can be reached.
+     * an election. Entries that only the lost replicas had are lost. Declined if not all survivors are members, or if
+     * the survivors are exactly the current voters.
      */
     record Recover(List<NodeId> survivors) implements Input {
         public Recover {
@@ -94,11 +99,12 @@ public sealed interface Input {
      * The store is durable up to {@code index}.
      *
      * @param term the term of the entry at that index; it shows whether a snapshot has replaced the store since
-     * @param trimTo the entries up to this one are no longer retained
-     * @param snapshotTo a peer that lacks this entry gets a snapshot, because that is cheaper than the entries
+     * @param trimTo the entries up to and including this index are no longer retained
+     * @param snapshotTo a peer that lacks the entry at this index gets a snapshot, because that is cheaper than sending
+     *     the entries; 0 if a snapshot is never cheaper
      */
     record StoreFlushed(LogIndex index, Term term, LogIndex trimTo, LogIndex snapshotTo) implements Input {
-        /** All entries are retained, and are sent to the peers that lack them. */
+        /** A flush after which all entries are retained, and lagging peers get entries instead of a snapshot. */
         public StoreFlushed(LogIndex index, Term term) {
             this(index, term, LogIndex.ZERO, LogIndex.ZERO);
         }
@@ -113,7 +119,7 @@ public sealed interface Input {
         /** A learner that has caught up becomes a voter. */
         record Promote(NodeId node) implements Change {}
 
-        /** A learner, or a voter other than the primary itself, leaves. */
+        /** Removes a learner, or a voter other than the primary, from the group. */
         record Remove(NodeId node) implements Change {}
     }
 }

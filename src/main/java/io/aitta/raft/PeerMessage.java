@@ -10,8 +10,8 @@ public sealed interface PeerMessage {
     record PreVote(Term term, LogIndex lastIndex, Term lastTerm) implements PeerMessage {}
 
     /**
-     * @param committedTerm the term of the last entry that is known to be committed
-     * @param committed its index
+     * @param committedTerm the term of the last entry that the sender knows to be committed
+     * @param committed the index of that entry
      */
     record PreVoteReply(Term term, boolean granted, Term committedTerm, LogIndex committed) implements PeerMessage {}
 
@@ -21,7 +21,7 @@ public sealed interface PeerMessage {
     record VoteReply(Term term, boolean granted) implements PeerMessage {}
 
     /**
-     * Sends entries and the commit index of the primary. The acknowledgement renews its lease.
+     * Sends entries and the commit index of the primary. The acknowledgements renew the primary's lease.
      *
      * @param sentNanos the primary's monotonic clock at send time, echoed in the reply
      * @param leaseNanos how long the primary may serve reads after an acknowledgement, and how long the voter promises
@@ -42,8 +42,8 @@ public sealed interface PeerMessage {
     /**
      * @param sentNanos echoed from the request; {@link Long#MIN_VALUE} if this is not a reply to a message of
      *     {@code term}
-     * @param index if accepted: the logs agree up to here. Otherwise the primary should try again from here, or offer a
-     *     snapshot if it is {@link LogIndex#ZERO}
+     * @param index if {@code accepted}, the index up to which the logs agree. Otherwise the index from which the
+     *     primary should send entries again, or {@link LogIndex#ZERO} to ask for a snapshot
      * @param snapshotRequest the snapshot request id of a replica whose disk was restored, otherwise 0
      */
     record AppendReply(Term term, long sentNanos, boolean accepted, LogIndex index, long snapshotRequest)
@@ -57,9 +57,10 @@ public sealed interface PeerMessage {
      * The receiver lacks entries that are no longer in the sender's log, and should fetch a snapshot of its store.
      *
      * @param leaseNanos as in {@link Append}
-     * @param index everything that was committed before {@code term} is at or below this index; the store may not have
-     *     reached it yet
-     * @param snapshotRequest from the receiver's last {@link AppendReply} that requested a snapshot
+     * @param index everything that was committed before {@code term} is at or below this index; the sender's store may
+     *     not have applied it yet
+     * @param snapshotRequest the request id from the receiver's last {@link AppendReply} that requested a snapshot; 0
+     *     if there was none
      */
     record SnapshotOffer(Term term, long sentNanos, long leaseNanos, LogIndex index, long snapshotRequest)
             implements PeerMessage {}

@@ -10,7 +10,7 @@ import java.util.Optional;
  * object and must not be called concurrently.
  */
 public final class PersistentState {
-    /** The newest ballot. */
+    /** The last persisted term and vote. */
     private BinlogEvent.BallotCast ballot = new BinlogEvent.BallotCast(Term.ZERO, Optional.empty(), 0);
     /**
      * Present after the disk was restored to an earlier state, until the replica has all entries that it has
@@ -54,9 +54,9 @@ public final class PersistentState {
     }
 
     /**
-     * Whether the replica does not know any group. It then installs a snapshot before anything else. If it received the
-     * log from the beginning instead, a replica that had belonged to the group before would count itself among the
-     * early voters, and vote without the entries that it has acknowledged.
+     * Whether the replica has no state of any group. Unless it bootstraps the group, such a replica must install a
+     * snapshot before it accepts entries. Suppose that it was once a voter, lost its disk, and received the log from
+     * the beginning: it would find itself in an old membership, and vote without the entries that it had acknowledged.
      */
     boolean isBlank() {
         return membership().equals(Membership.NONE) && log.base().equals(LogIndex.ZERO);

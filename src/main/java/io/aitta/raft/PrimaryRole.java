@@ -14,7 +14,7 @@ import java.util.function.ToLongFunction;
 
 /** The state and the work of a replica while it is primary. It exists for one term. */
 final class PrimaryRole {
-    /** The send time that means "never acknowledged". */
+    /** The value of a send timestamp, such as {@link Progress#lastAckedSend}, if no message has been acknowledged. */
     static final long NO_ACK = Long.MIN_VALUE;
 
     private static final long NEVER = RaftNode.NEVER;
@@ -23,14 +23,17 @@ final class PrimaryRole {
     /** After this many failed binlog reads for a peer, the entries are treated as lost. */
     private static final int MAX_FAILED_READS = 3;
 
-    /** After more retransmissions without a response, a peer is no longer expected to respond soon. */
-    private static final int MAX_EXPECTANT_RETRIES = 4;
+    /**
+     * After more than this many retransmissions without a response, {@link #awaitsFirstCommit} no longer expects the
+     * peer to respond soon.
+     */
+    private static final int MAX_FIRST_COMMIT_RETRIES = 4;
 
     private final RaftNode raft;
     private final RaftConfig config;
     private final RaftLog log;
     private final Term term;
-    /** The first entry of this term. */
+    /** The index of the first entry of this term. */
     private final LogIndex termStart;
 
     private final Map<NodeId, Progress> peers = new LinkedHashMap<>();
@@ -38,11 +41,13 @@ final class PrimaryRole {
     private long commitNoticeAt = NEVER;
     private long leaseConfirmedAt = NO_ACK;
 
-    /** Set while a primary transfer is in progress. */
+    /** The node that is to become primary; empty unless a primary transfer is in progress. */
     private Optional<NodeId> transferTarget = Optional.empty();
 
     private long transferDeadline = NEVER;
-    /** Whether the lease was released for the primary transfer. It cannot be renewed in this term. */
+    /**
+     * Whether {@link PeerMessage.TransferNow} was sent. That releases the lease, which cannot be renewed in this term.
+     */
     private boolean transferSent;
 
     PrimaryRole(RaftNode raft, Term term) {
@@ -71,7 +76,7 @@ final class PrimaryRole {
                                 && raft.state.membership().isVoter(peer.node)
                                 && termStart.isAfter(peer.match)
                                 && peer.retryAt != NEVER
-                                && peer.retries <= MAX_EXPECTANT_RETRIES);
+                                && peer.retries <= MAX_FIRST_COMMIT_RETRIES);
     }
 
     // ---- proposals ----------------------------------------------------------------------------------------------
@@ -222,8 +227,8 @@ final class PrimaryRole {
     // ---- replicating to peers ---------------------------------------------------------------------------------------
 
     /**
-     * Sends a peer the entries that it lacks, up to the limit of its window. {@code fresh} has entries that will be
-     * appended to the log, but are not in it yet.
+     * Sends a peer the entries that it lacks, up to the limit of its window. {@code fresh} has the entries of this
+     * step, which will be appended to the log, but are not in it yet.
      */
     private void replicateTo(Progress peer, List<Entry> fresh, List<Ready.Outgoing> out, Ready ready, long now) {
         var last = log.lastIndex().plus(fresh.size());
@@ -250,7 +255,10 @@ final class PrimaryRole {
         }
     }
 
-    /** A peer that lacks this entry gets a snapshot, because the log no longer has the entry or a snapshot is cheaper. */
+    /**
+     * Returns the index up to which a peer is sent no entries. If the peer lacks any of those entries, it gets a
+     * snapshot, because the log no longer has them or a snapshot is cheaper.
+     */
     private LogIndex baseFor(Progress peer) {
         return LogIndex.max(log.base(), peer.offer == null ? raft.snapshotTo() : peer.offer.skipsTo());
     }
@@ -331,8 +339,8 @@ final class PrimaryRole {
     }
 
     /**
-     * The read is retried when the peer's retry timer fires. If it keeps failing, the entry is dropped from the log
-     * once a checkpoint covers it, and the peer gets a snapshot instead.
+     * Handles a failed binlog read. The read is retried when the peer's retry timer fires. If it keeps failing, the
+     * entry is dropped from the log once a checkpoint covers it, and the peer gets a snapshot instead.
      */
     private void readFailed(Progress peer, Ready ready) {
         var checkpoint = raft.state.checkpoint();
@@ -350,7 +358,7 @@ final class PrimaryRole {
     void announceTo(NodeId node, Ready ready, long now) {
         var peer = peers.get(node);
         if (peer != null) {
-            peer.announced();
+            peer.onReconnected();
             sendEmptyAppend(peer, ready.early(), now);
             replicateTo(peer, List.of(), ready.early(), ready, now);
         }
@@ -361,13 +369,13 @@ final class PrimaryRole {
     void onReply(NodeId from, PeerMessage.AppendReply reply, Ready ready, long now) {
         var peer = peers.get(from);
         boolean rejectsAnEarlierTerm = !reply.accepted() && reply.sentNanos() == NO_ACK;
-        if (peer == null || rejectsAnEarlierTerm || !peer.counts(reply.sentNanos())) {
+        if (peer == null || rejectsAnEarlierTerm || !peer.acceptsResponseTo(reply.sentNanos())) {
             return;
         }
         peer.lastAckedSend = Math.max(peer.lastAckedSend, reply.sentNanos());
         peer.retries = 0;
         if (reply.sentNanos() != NO_ACK) {
-            peer.measured(Math.max(0, now - reply.sentNanos()));
+            peer.recordLatency(Math.max(0, now - reply.sentNanos()));
         }
         if (reply.accepted()) {
             Invariant.check(
@@ -384,7 +392,7 @@ final class PrimaryRole {
         } else if (wantsSnapshot(reply)) {
             boolean hasForgotten = reply.index().equals(LogIndex.ZERO) && peer.match.isAfter(LogIndex.ZERO);
             if (hasForgotten || reply.snapshotRequest() != peer.snapshotRequest) {
-                peer.forgot(reply.snapshotRequest(), now);
+                peer.onDataLost(reply.snapshotRequest(), now);
             }
             peer.needsSnapshot = true;
             if (peer.mode != Progress.Mode.SNAPSHOT) {
@@ -407,8 +415,9 @@ final class PrimaryRole {
     }
 
     /**
-     * Whether a peer needs a snapshot. It does if it rejects with index 0, or if its log is longer than the primary's.
-     * A longer log means that a forced recovery has dropped the peer, which the peer cannot detect by itself.
+     * Whether a rejection shows that the peer needs a snapshot: it names index 0, or the peer's log is longer than the
+     * primary's. A longer log means that a forced recovery has dropped the peer, which the peer cannot detect by
+     * itself.
      */
     private boolean wantsSnapshot(PeerMessage.AppendReply rejection) {
         return rejection.index().equals(LogIndex.ZERO)
@@ -457,7 +466,10 @@ final class PrimaryRole {
         return raft.rules.mayServe(termStart, raft.commit(), transferSent);
     }
 
-    /** The lease expiry. A majority has promised not to vote for another candidate until then. */
+    /**
+     * The time at which the lease expires. A majority has promised not to vote for another candidate until then.
+     * {@link #NO_ACK} if no majority has responded yet, and {@link #NEVER} if this replica is the only voter.
+     */
     long leaseUntil() {
         long since = reachedByQuorum(peer -> peer.lastAckedSend, NEVER, NO_ACK);
         return since == NEVER || since == NO_ACK ? since : since + config.leaseNanos();
@@ -517,7 +529,7 @@ final class PrimaryRole {
         if (isTransferring() && !transferSent && isServing() && ready.events().isEmpty()) {
             var target = transferTarget.get();
             // TransferNow ends the term, so the target must be known to have its data. In a group of two, a target
-            // without data could neither take over nor vote in the next one.
+            // without data could neither take over nor vote in the next term.
             if (matchOf(target).equals(log.lastIndex())
                     && !peers.get(target).mayHaveLostData
                     && raft.state.membership().isVoter(target)) {

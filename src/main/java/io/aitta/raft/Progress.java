@@ -19,33 +19,37 @@ final class Progress {
     /**
      * A snapshot that was offered to the peer.
      *
-     * @param skipsTo the peer is sent no entries up to this one, even if the log has them
-     * @param atLeast the snapshot has at least the entries up to this one, so the peer will need the later ones
+     * @param skipsTo the peer is sent no entries up to this index, even if the log has them
+     * @param atLeast the snapshot covers the log at least up to this index, so the peer needs at most the entries after
+     *     it
      */
     record Offer(LogIndex skipsTo, LogIndex atLeast) {}
 
     /** A message with entries that the peer has not acknowledged. */
     private record Sent(LogIndex last, long bytes) {}
 
-    /** A peer that is far behind may have this many messages in flight, and more while they cause no queue. */
+    /** The minimum of {@link #catchUpMessages}. */
     private static final int MIN_CATCH_UP_MESSAGES = 4;
 
-    /** The messages in flight have at most the bytes of this many full ones: 180 MB/s at round trips of 80 ms. */
+    /**
+     * Limits the bytes in flight to a peer to this many messages of the maximum size. That allows 180 MB/s at a
+     * round-trip time of 80 ms.
+     */
     private static final int MAX_FULL_MESSAGES = 16;
 
-    /** A large entry gets one more retransmission timeout for so many bytes. */
+    /** The response timeout of a large entry grows by one retransmission timeout for each multiple of this size. */
     private static final long BYTES_PER_TIMEOUT = 2 << 20;
 
     final NodeId node;
     Mode mode = Mode.PROBE;
     /**
      * The index up to which the logs agree, confirmed by the peer in this term. It only decreases if the peer
-     * {@link #forgot}.
+     * {@link #onDataLost}.
      */
     LogIndex match = LogIndex.ZERO;
-    /** The next entry to send; above {@link #match}. */
+    /** The index of the next entry to send. It is greater than {@link #match}. */
     LogIndex next;
-    /** The entry to continue with if messages were lost. */
+    /** The index to which {@link #next} is reset if the messages in flight are considered lost. */
     private LogIndex resumeAt;
     /** The in-flight messages that carry entries, the oldest first. */
     private final ArrayDeque<Sent> inFlight = new ArrayDeque<>(1);
@@ -53,36 +57,57 @@ final class Progress {
     private long inFlightBytes;
     /** Whether the peer has rejected a probe without a useful hint. The next probe then waits for the timeout. */
     private boolean isProbeDelayed;
-    /** The size of an entry in flight that is larger than a message; 0 if there is none. Nothing follows it meanwhile. */
+    /**
+     * The size in bytes of an in-flight entry that exceeds the normal message size; 0 if there is no such entry. No
+     * further entries are sent to the peer until it has acknowledged that entry.
+     */
     long largeBytes;
 
-    /** Entries for this peer are being read from the binlog. */
+    /** Whether entries for this peer are being read from the binlog. */
     boolean reading;
     /** The number of consecutive failed binlog reads. */
     int failedReads;
-    /** The peer has no state for this group, so it gets a snapshot even if the log reaches back far enough. */
+    /**
+     * Whether the peer has asked for a snapshot, because it has no data or cannot trust its log. It then gets a
+     * snapshot even if the primary's log reaches back far enough.
+     */
     boolean needsSnapshot;
     /** The id of the snapshot request from a peer with a restored disk. The offer echoes it. */
     long snapshotRequest;
-    /** When the peer lost its data. Responses to earlier messages are ignored. */
-    private long countsFrom = PrimaryRole.NO_ACK;
     /**
-     * Null unless the peer fetches a snapshot or catches up after one. It is not offered another snapshot meanwhile just
-     * because that is cheaper, or a busy partition might never stop sending them.
+     * The time at which the primary learned that the peer had lost its data. Responses to messages that were sent
+     * earlier are ignored.
+     */
+    private long dataLostAt = PrimaryRole.NO_ACK;
+    /**
+     * The snapshot that the peer is fetching, or after which it is still catching up; otherwise null. Meanwhile, the
+     * peer is not offered a second snapshot merely because that would be cheaper than entries. Otherwise a busy
+     * partition might send snapshots forever.
      */
     Offer offer;
     /** The latest send timestamp that the peer has echoed in a response. */
     long lastAckedSend = PrimaryRole.NO_ACK;
 
-    /** The time from a message to its response, including any queue: a moving average, and the lowest so far. */
+    /** A moving average of the time from sending a message to receiving its response, including any queueing. */
     private long latencyNanos;
 
     private long lowestLatencyNanos = Long.MAX_VALUE;
+
+    /**
+     * The window for a peer that is far behind: how many messages with entries from the binlog may be in flight. It
+     * grows while the latency shows no queueing on the link.
+     */
     private double catchUpMessages = MIN_CATCH_UP_MESSAGES;
 
-    /** The peer has all entries that the primary had at this time. */
-    private long hadAllAt = PrimaryRole.NO_ACK;
-    /** The end of the primary's log at the time {@link #targetAt}. When the peer reaches it, {@link #hadAllAt} advances. */
+    /**
+     * The latest time at which the primary's log is known to have had no entry that the peer lacks now;
+     * {@link PrimaryRole#NO_ACK} if no such time is known.
+     */
+    private long caughtUpAsOf = PrimaryRole.NO_ACK;
+    /**
+     * The primary's last index at the time {@link #targetAt}. When the peer has acknowledged this index,
+     * {@link #caughtUpAsOf} advances to that time.
+     */
     private LogIndex target = LogIndex.ZERO;
 
     private long targetAt = PrimaryRole.NO_ACK;
@@ -91,14 +116,14 @@ final class Progress {
     int retries;
     /** The highest commit index that the peer has acknowledged. */
     LogIndex commitKnown = LogIndex.ZERO;
-    /** The highest commit index sent to the peer, which knows it unless a message was lost. */
+    /** The highest commit index that was sent to the peer. The peer knows it unless a message was lost. */
     private LogIndex commitSent = LogIndex.ZERO;
 
     private long commitSentNanos = Long.MAX_VALUE;
 
     /**
-     * The peer was unreachable and has not acknowledged anything since. It may have been rebuilt, so {@link #match}
-     * cannot be trusted.
+     * Whether the peer has reconnected and not acknowledged anything since. It may have been rebuilt from an empty disk
+     * meanwhile, so {@link #match} cannot be trusted.
      */
     boolean mayHaveLostData;
 
@@ -109,8 +134,9 @@ final class Progress {
     }
 
     /**
-     * The response timeout, which backs off with each unanswered message. It includes the latency, because TCP takes a few round
-     * trips to repair a lost packet, and a timeout would send everything in flight a second time.
+     * The response timeout in nanoseconds, which backs off with each unanswered message. It includes the latency,
+     * because TCP takes a few round trips to repair a lost packet, and a timeout would send everything in flight a
+     * second time.
      */
     long responseTimeout(long retransmitNanos) {
         return new Backoff(retransmitNanos + 4 * latencyNanos, 16 * retransmitNanos).delay(retries)
@@ -118,10 +144,10 @@ final class Progress {
     }
 
     /**
-     * Takes the latency of a response. As in TCP Vegas, a latency near the lowest one shows that the link has no queue, so the
-     * window for catching up grows, by one message in each round trip. Otherwise it shrinks.
+     * Records the latency of a response. As in TCP Vegas, a latency near the lowest so far shows that the link has no
+     * queue, so the window for catching up grows, by one message in each round trip. Otherwise it shrinks.
      */
-    void measured(long nanos) {
+    void recordLatency(long nanos) {
         latencyNanos += (nanos - latencyNanos) / 8;
         lowestLatencyNanos = Math.min(lowestLatencyNanos, nanos);
         if (!inFlight.isEmpty()) {
@@ -145,24 +171,25 @@ final class Progress {
         return inFlight.size() < (int) catchUpMessages;
     }
 
-    /** Called after each acknowledgement, with the end of the primary's log. */
+    /** Updates {@link #caughtUpAsOf}. Called after each acknowledgement, with the primary's last index. */
     void trackLag(LogIndex lastIndex, long nowNanos) {
         if (!target.isAfter(match)) {
-            hadAllAt = targetAt;
+            caughtUpAsOf = targetAt;
             target = lastIndex;
             targetAt = nowNanos;
         }
     }
 
     /**
-     * Whether the peer lacks only the entries of its last few round trips, however many those are.
+     * Whether the peer lags only because of network latency: all entries that it lacks were appended within about four
+     * round trips, however many entries that is.
      *
      * @param appendedAtNanos when the primary appended its last entry
-     * @param limitNanos a longer lag is too long at any distance
+     * @param limitNanos the maximum lag to accept, however long a round trip takes
      */
     boolean lagsOnlyByDistance(long appendedAtNanos, long limitNanos) {
-        return hadAllAt != PrimaryRole.NO_ACK
-                && appendedAtNanos - hadAllAt < 4 * Math.min(lowestLatencyNanos, limitNanos / 4);
+        return caughtUpAsOf != PrimaryRole.NO_ACK
+                && appendedAtNanos - caughtUpAsOf < 4 * Math.min(lowestLatencyNanos, limitNanos / 4);
     }
 
     void sent(LogIndex last, long bytes, long retryAtNanos) {
@@ -193,7 +220,11 @@ final class Progress {
         return LogIndex.min(commit, match).isAfter(commitSent);
     }
 
-    /** @param base the peer is sent only the entries after this one */
+    /**
+     * Records that the peer has acknowledged the log up to {@code index}.
+     *
+     * @param base the peer is sent only the entries after this index; see {@code PrimaryRole.baseFor}
+     */
     void accepted(LogIndex index, long sentNanos, LogIndex base) {
         needsSnapshot = false;
         mayHaveLostData = false;
@@ -213,8 +244,8 @@ final class Progress {
             }
             mode = Mode.REPLICATE;
             next = LogIndex.max(next, match.next());
-            // The peer may have much more than it has confirmed: the first message without entries names the log's
-            // base.
+            // Never move resumeAt back. The peer may have many more entries than it has confirmed, because the first
+            // empty append only asks about the log's base.
             resumeAt = LogIndex.max(resumeAt, match.next());
         }
         if (!next.isAfter(match.next())) {
@@ -244,19 +275,19 @@ final class Progress {
         resumeAt = from;
     }
 
-    /** The peer has lost entries that it had acknowledged. */
-    void forgot(long request, long nowNanos) {
+    /** Resets the progress, because the peer has lost entries that it had acknowledged. */
+    void onDataLost(long request, long nowNanos) {
         resumeAt = LogIndex.ZERO.next();
         restart();
         match = LogIndex.ZERO;
-        hadAllAt = PrimaryRole.NO_ACK;
+        caughtUpAsOf = PrimaryRole.NO_ACK;
         targetAt = PrimaryRole.NO_ACK;
         snapshotRequest = request;
-        countsFrom = nowNanos;
+        dataLostAt = nowNanos;
     }
 
-    boolean counts(long sentNanos) {
-        return sentNanos >= countsFrom;
+    boolean acceptsResponseTo(long sentNanos) {
+        return sentNanos >= dataLostAt;
     }
 
     void retry() {
@@ -273,8 +304,11 @@ final class Progress {
         retryAt = RaftNode.NEVER;
     }
 
-    /** The peer has restarted, and may have lost its commit index. */
-    void announced() {
+    /**
+     * Called when the peer has reconnected or does not know this primary. It may have restarted, and so lost its commit
+     * index or even its data.
+     */
+    void onReconnected() {
         restart();
         mayHaveLostData = true;
         // A new connection may take another route.

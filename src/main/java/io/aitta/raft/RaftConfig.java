@@ -12,7 +12,8 @@ import io.aitta.common.SizeLimits;
  *     each attempt, up to 8 times this value
  * @param retransmitNanos delay before an unacknowledged message is resent, in addition to four times the peer's latency;
  *     the sum doubles with each retry, up to 16 times this value
- * @param commitNoticeNanos delay until an idle group is told the last commit index
+ * @param commitNoticeNanos how long the primary waits for another append to carry the commit index, before it sends the
+ *     index in an empty message
  * @param transferNanos timeout for a primary transfer
  * @param maxAppendBytes maximum bytes of entries in a message, at most {@link SizeLimits#APPEND}; a larger entry is
  *     sent alone

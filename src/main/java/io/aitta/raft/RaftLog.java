@@ -7,40 +7,47 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A replica's log after its base. It knows the term and the approximate size of every entry, in memory that grows only
- * with the number of terms and with the bytes since the last checkpoint. The commands of applied entries are removed from memory
- * ({@link #evict}), and are then only in the binlog.
+ * A replica's Raft log. It starts after its <em>base</em>, the last entry that was trimmed or replaced by a snapshot.
+ * It knows the term and the approximate size of every entry, in memory that grows only with the number of terms and
+ * with the bytes since the last checkpoint. The commands of applied entries are removed from memory ({@link #evict}),
+ * and are then only in the binlog.
  */
 public final class RaftLog {
     /** A run of entries of one term. */
     public record Run(LogIndex first, LogIndex last, Term term, long bytes) {}
 
-    /** The maximum size of a {@link Span} that is being extended, and so the maximum error of a recent size. */
+    /**
+     * A {@link Span} takes further entries up to this many bytes. This bounds the error of {@link #bytesAfter} for
+     * recent entries.
+     */
     private static final int SPAN_BYTES = 256 << 10;
 
-    /** This many of the newest spans are never merged. Only the sizes of these entries decide anything. */
+    /**
+     * This many of the newest spans are never merged. The protocol needs accurate sizes only for recent entries, to
+     * decide whether a peer has nearly caught up.
+     */
     private static final int RECENT_SPANS = 32;
 
-    /** {@link #commands} gives up its capacity when more than this many are evicted at once. */
+    /** The array behind {@link #commands} is shrunk when more than this many commands are evicted at once. */
     private static final int USUAL_COMMANDS = 256;
 
     /**
-     * Consecutive entries of one term, which count as being of equal size. They begin after the previous span, or after
-     * the base.
+     * Consecutive entries of one term. Only their total size is stored, so they are assumed to be of equal size. A span
+     * begins after the previous span, or after the log's base.
      *
      * @param last the index of the last entry
-     * @param endOffset the total size of all entries up to the last one, from an arbitrary origin
+     * @param endOffset the cumulative size in bytes of the log up to entry {@code last}, from an arbitrary origin
      */
     private record Span(long last, long term, long endOffset) {}
 
     private LogIndex base = LogIndex.ZERO;
     private Term baseTerm = Term.ZERO;
     private Membership baseMembership = Membership.NONE;
-    /** The offset of the base: see {@link Span#endOffset}. */
+    /** The cumulative size of the log at its base, from the same origin as {@link Span#endOffset}. */
     private long baseOffset;
-    /** All entries after the base, in order. */
+    /** The spans that cover all entries after the base, in log order. */
     private final ArrayList<Span> spans = new ArrayList<>();
-    /** The commands of the last entries, up to the end of the log. None is at or before the base. */
+    /** The commands that are in memory: those of the entries after {@link #evictedTo()}, up to the end of the log. */
     private final ArrayList<Command> commands = new ArrayList<>();
     /** The membership changes after the base, by log index. */
     private final TreeMap<LogIndex, Membership> memberships = new TreeMap<>();
@@ -85,7 +92,7 @@ public final class RaftLog {
         return memberships.isEmpty() ? base : memberships.lastKey();
     }
 
-    /** Whether the term of {@code index} is known: from the base to the last entry. */
+    /** Whether {@code index} is between the base and the last entry, inclusive, so that its term is known. */
     public boolean covers(LogIndex index) {
         return index.compareTo(base) >= 0 && index.compareTo(lastIndex()) <= 0;
     }
@@ -218,7 +225,9 @@ public final class RaftLog {
         baseOffset = offset;
     }
 
-    /** Merges the spans of each term, except the newest ones. */
+    /**
+     * Saves memory by merging adjacent spans of the same term. The newest {@link #RECENT_SPANS} spans are left alone.
+     */
     void mergeOldSpans() {
         int old = spans.size() - RECENT_SPANS;
         var kept = new ArrayList<Span>();
@@ -257,14 +266,14 @@ public final class RaftLog {
         memberships.putAll(changes);
     }
 
-    /** The last entry whose command is not in memory; the base if all are. */
+    /** The index of the last entry whose command is not in memory; the base if all commands are in memory. */
     public LogIndex evictedTo() {
         return lastIndex().plus(-commands.size());
     }
 
     /**
-     * Restores commands after a restart, from the oldest needed one to {@link #evictedTo()}. Entries that were
-     * truncated since are skipped.
+     * Puts commands that were read from the binlog back into memory after a restart. The entries must reach
+     * {@link #evictedTo()}. Entries that a later append has replaced are skipped.
      *
      * @param entries in ascending order
      */
@@ -292,7 +301,7 @@ public final class RaftLog {
         }
     }
 
-    /** The position in {@link #spans} of an entry after the base. */
+    /** The position in {@link #spans} of the span that contains an entry. The entry must be after the base. */
     private int spanOf(LogIndex index) {
         int low = 0;
         int high = spans.size() - 1;

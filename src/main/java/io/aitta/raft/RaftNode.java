@@ -44,8 +44,9 @@ public final class RaftNode {
     /** The primary of the persisted term, if known. */
     private Optional<NodeId> knownPrimary = Optional.empty();
     /**
-     * The index up to which entries were released for applying; never after the end of the log. It only decreases with
-     * a snapshot that replaces an untrusted log ({@link SnapshotReceiver#isLogUntrusted}).
+     * The commit index: entries up to it were handed to the actor by {@link Effect.Apply}. It never exceeds the last
+     * index of the log. It only decreases with a snapshot that replaces an untrusted log
+     * ({@link SnapshotReceiver#isLogUntrusted}).
      */
     private LogIndex commit = LogIndex.ZERO;
     /** The commit index before the current step. The store has applied the log up to there. */
@@ -54,13 +55,16 @@ public final class RaftNode {
      * The commit index that a primary has reported. The entries up to it are applied as soon as they are durable here.
      */
     private LogIndex announcedCommit = LogIndex.ZERO;
-    /** Not null if and only if the role is PRIMARY. */
+    /** The state that only a primary has; null in every other role. */
     private PrimaryRole primary;
 
     private boolean persisting;
     /** See {@link Input.StoreFlushed#snapshotTo}. Never after the checkpoint. */
     private LogIndex snapshotTo = LogIndex.ZERO;
-    /** The checkpoint before the last flush of the store. It is older than any failure that is detected now. */
+    /**
+     * The index of the second newest checkpoint. A peer that becomes unreachable now was still connected at that
+     * checkpoint, so this is the estimate for {@link #absentAfter}.
+     */
     private LogIndex earlierCheckpoint;
     /** For each member that is unreachable, an estimate of the index after which it lacks entries. */
     private final Map<NodeId, LogIndex> absentAfter = new HashMap<>();
@@ -87,7 +91,8 @@ public final class RaftNode {
     public Ready start(long nowNanos, LogIndex applied, Term appliedTerm, Membership appliedMembership) {
         var ready = new Ready();
         var log = state.log();
-        // Only a restored disk gets snapshots without a membership. Otherwise, a store without one is empty.
+        // Only a replica with a restored disk installs a snapshot that has no membership. On any other replica, a store
+        // without a membership is simply empty.
         boolean isSnapshot = state.voteLost().isPresent() || !appliedMembership.equals(Membership.NONE);
         Invariant.check(
                 applied.compareTo(log.base()) >= 0 || isSnapshot && state.mayGoBackTo(appliedTerm),
@@ -105,8 +110,8 @@ public final class RaftNode {
         announcedCommit = applied;
         boolean everHeardOfPrimary = state.term().isNewerThan(Term.ZERO);
         if (everHeardOfPrimary && !membership.voters().equals(List.of(self))) {
-            // Lease promises are not persisted, so assume the longest possible one. Even a replica that does not yet
-            // know it is a voter may have made one.
+            // Lease promises are not persisted, so assume the longest possible promise. Even a replica that does not
+            // yet know that it is a voter may have made a promise.
             long lease = Math.max(config.leaseNanos(), state.ballot().leaseNanos());
             election.promiseUntil(nowNanos + lease + config.driftNanos());
         }
@@ -234,7 +239,9 @@ public final class RaftNode {
         return primary != null && primary.isServing();
     }
 
-    /** The primary of this replica's term, or of the newer one that it is about to enter; empty while none is known. */
+    /**
+     * The primary of this replica's term, or of the newer term that it is about to enter; empty while none is known.
+     */
     public Optional<NodeId> knownPrimary() {
         return knownPrimary;
     }
@@ -266,9 +273,9 @@ public final class RaftNode {
     }
 
     /**
-     * For other members, the index after which they need entries of this log. The primary knows that of each member that
-     * has responded to it. Any replica estimates it for the members that it cannot reach, because it may become primary
-     * before they return.
+     * For each other member, the index after which it still needs entries of this log. The primary knows this index for
+     * each member that has responded to it. Every replica also estimates the index for the members that it cannot
+     * reach, because it may become primary before they return. All other members are omitted.
      */
     public Map<NodeId, LogIndex> neededAfter() {
         var needed = new HashMap<NodeId, LogIndex>();
@@ -284,8 +291,8 @@ public final class RaftNode {
     // ---- messages from peers ------------------------------------------------------------------------------------
 
     private void receive(NodeId from, PeerMessage message, Ready ready, long now) {
-        // Replies to pre-votes are accepted, because survivors that do not know the new recovery epoch yet are asked
-        // for their votes.
+        // Messages of an earlier recovery epoch are ignored, except for replies to pre-votes: the survivors whose votes
+        // this replica needs may not know the new recovery epoch yet.
         if (message.term().isOfEarlierRecoveryEpochThan(state.term())
                 && !(message instanceof PeerMessage.PreVoteReply)) {
             return;
@@ -353,7 +360,10 @@ public final class RaftNode {
         return true;
     }
 
-    /** The primary has committed this index, and the logs agree up to it. */
+    /**
+     * Records that the primary has committed the log up to {@code index}, and that this replica's log agrees up to
+     * there. The entries are applied as soon as they are durable here.
+     */
     void announceCommit(LogIndex index, Ready ready) {
         announcedCommit = LogIndex.max(announcedCommit, index);
         if (ready.events().isEmpty()) {
@@ -375,8 +385,9 @@ public final class RaftNode {
     }
 
     /**
-     * The commit index for messages, which are sent before the step's entries are applied. If a secondary applied an entry
-     * first, a watcher could see a change that a later strong read at the primary misses.
+     * The commit index to put into outgoing messages. It excludes the entries that the current step commits, because
+     * messages are sent before those entries are applied. If a secondary applied an entry before the primary did, a
+     * watcher could see a change that a later strong read at the primary misses.
      */
     LogIndex commitToAnnounce() {
         return applied;
@@ -403,7 +414,10 @@ public final class RaftNode {
         return true;
     }
 
-    /** A vote in a term. It keeps the lease that was promised to the last primary, which may still be valid. */
+    /**
+     * Creates the event for a vote in a term. The event keeps the lease duration of the last primary, because the
+     * promise to that primary may still be in force.
+     */
     BinlogEvent.BallotCast ballot(Term term, Optional<NodeId> vote) {
         return new BinlogEvent.BallotCast(term, vote, state.ballot().leaseNanos());
     }

@@ -13,8 +13,8 @@ public class SafetyRules {
     protected SafetyRules() {}
 
     /**
-     * A replica without a group may have been a member before its data was removed. It does not know its votes and
-     * acknowledgements, so it must not vote.
+     * A replica that knows no membership may have been a member before its data was removed. It has then forgotten its
+     * earlier votes and acknowledgements, so it must not vote.
      */
     protected boolean mayVote(Membership own) {
         return !own.equals(Membership.NONE);
@@ -32,8 +32,8 @@ public class SafetyRules {
     }
 
     /**
-     * A log that ends in an earlier recovery epoch may belong to a replica that was dropped when the new one started.
-     * As primary it would restore the state before the recovery.
+     * A log that ends in an earlier recovery epoch may belong to a replica that was dropped when the new recovery epoch
+     * started. As primary, that replica would restore the state before the recovery.
      */
     protected boolean mayLead(Term term, Term lastOfLog) {
         return !lastOfLog.isOfEarlierRecoveryEpochThan(term);
@@ -47,15 +47,18 @@ public class SafetyRules {
         return nowNanos < promiseUntilNanos;
     }
 
-    /** A voter's promise lasts for as long as the primary relies on it, whatever the voter's own setting is. */
+    /**
+     * The duration of a voter's lease promise. It is the primary's lease duration, even if the voter is configured with
+     * a shorter lease.
+     */
     protected long promisedNanos(long leaseOfPrimary, long ownLease) {
         return leaseOfPrimary;
     }
 
     /**
      * Detects a disk that was restored to an earlier state: the primary says that this replica has acknowledged more
-     * than its log has, or names a term that it does not know. Such a replica could help to elect a primary that lacks
-     * acknowledged entries.
+     * than its log has, or that it has acknowledged entries in a term that it has never seen. Such a replica could help
+     * to elect a primary that lacks acknowledged entries.
      */
     protected boolean isDiskRestored(Term ownTerm, LogIndex last, Term term, LogIndex acknowledged) {
         return acknowledged.isAfter(LogIndex.ZERO) && (term.isNewerThan(ownTerm) || acknowledged.isAfter(last));

@@ -8,15 +8,16 @@ import java.util.Optional;
  * offers, and decides whether a fetched snapshot may be installed. {@link PrimaryRole} makes the offers, and
  * {@link RaftNode} installs.
  *
- * <p>A replica that merely lags may accept entries instead of a snapshot. One that is blank, has diverged, or runs on a
- * restored disk accepts none until it has installed a snapshot. The state of this class is lost in a crash.
+ * <p>A replica that merely lags may accept entries instead of a snapshot. A replica that has no data, has diverged, or
+ * runs on a restored disk accepts no entries until it has installed a snapshot. The state of this class is lost in a
+ * crash.
  */
 final class SnapshotReceiver {
     private final PersistentState state;
     private final Jitter jitter;
 
     /**
-     * This replica has a committed entry that a primary of a later recovery epoch lacks, because the group was
+     * Whether this replica has a committed entry that a primary of a later recovery epoch lacks, because the group was
      * recovered by force without this replica. Its data cannot be trusted until a snapshot has replaced it.
      */
     private boolean diverged;
@@ -24,7 +25,8 @@ final class SnapshotReceiver {
     private Term fetchTerm = Term.ZERO;
     /**
      * The minimum index of a snapshot that a replica without data may install. An older snapshot may lack entries that
-     * were committed before the primary knew that this replica has no data. Present only once the primary knows this.
+     * were committed before the primary knew that this replica has no data. Empty until an offer shows that the primary
+     * knows of the missing data.
      */
     private Optional<LogIndex> minIndex = Optional.empty();
     /**
@@ -60,7 +62,7 @@ final class SnapshotReceiver {
         ready.effects().add(new Effect.VoteLost(state.log().lastIndex(), lost.acknowledged()));
     }
 
-    /** The primary of {@code term} has a log that conflicts with an entry that is committed here. */
+    /** Records that the primary of {@code term} has a log that conflicts with an entry that is committed here. */
     void markDiverged(Term term, LogIndex commit) {
         Invariant.check(
                 isOfEarlierRecoveryEpoch(commit, term), "a primary of term %s would cut committed %s", term, commit);
@@ -98,9 +100,9 @@ final class SnapshotReceiver {
 
     /** Whether a fetched snapshot may be installed. If not, it must be discarded. */
     boolean mayInstall(Input.SnapshotReady snapshot, LogIndex commit) {
-        // A diverged replica has acknowledged nothing in this recovery epoch, so any snapshot is new enough. For
-        // others, a snapshot that goes further but ends in an earlier term has entries that a forced recovery has
-        // discarded.
+        // A diverged replica has acknowledged nothing in this recovery epoch, so any snapshot is new enough. For any
+        // other replica, a snapshot that has a higher index but ends in an earlier term has entries that a forced
+        // recovery has discarded.
         boolean advances = isLogUntrusted()
                 || snapshot.index().isAfter(commit)
                         && !state.log().termAt(commit).isNewerThan(snapshot.term());
@@ -111,14 +113,16 @@ final class SnapshotReceiver {
                                 .isPresent();
         // A replica that installed a snapshot without a membership could neither vote nor stand for election.
         boolean hasMembership = !membershipAfter(snapshot).equals(Membership.NONE);
-        // If the group was recovered by force during the transfer, the new primary may lack some of its entries.
+        // If the group was recovered by force during the transfer, the new primary may lack some of the snapshot's
+        // entries.
         boolean isOutdated = fetchTerm.isOfEarlierRecoveryEpochThan(state.term());
         return advances && goesFarEnough && hasMembership && !isOutdated;
     }
 
     /**
-     * The membership that holds once the snapshot is installed. An empty snapshot has none, but a restored disk may get
-     * one: the primary may have applied nothing yet, and needs our acknowledgements to continue.
+     * The membership in effect once the snapshot is installed. An empty snapshot carries no membership, so the log's
+     * base membership is used. A replica with a restored disk may get an empty snapshot, because the primary may have
+     * applied nothing yet and need this replica's acknowledgements to continue.
      */
     Membership membershipAfter(Input.SnapshotReady snapshot) {
         boolean isEmpty = isDiskRestored() && snapshot.index().equals(LogIndex.ZERO);

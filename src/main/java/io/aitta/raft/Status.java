@@ -11,7 +11,7 @@ import java.util.Optional;
  *     own term and is not transferring its role
  * @param leaseUntilNanos the end of the lease, on the monotonic clock of the inputs; meaningless unless {@code serving}
  * @param quorumReachable whether a majority of the voters can be reached. If this replica is a voter, it counts too
- * @param commitIndex the index up to which entries were released for applying
+ * @param commitIndex the index up to which entries are committed, and were handed to the actor to be applied
  * @param lastTerm the term of the entry at {@code lastIndex}
  */
 public record Status(

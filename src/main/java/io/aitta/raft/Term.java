@@ -5,8 +5,8 @@ package io.aitta.raft;
  * election.
  *
  * <p>Each forced recovery of a group starts a new recovery epoch, the next {@value #TERMS_OF_A_RECOVERY_EPOCH} terms.
- * Replicas in a later recovery epoch ignore messages of earlier ones. So if a lost majority comes back, it cannot bring
- * the group back to its own terms.
+ * Replicas in a later recovery epoch ignore messages of earlier recovery epochs. So if a lost majority comes back, it
+ * cannot bring the group back to its own terms.
  */
 public record Term(long value) implements Comparable<Term> {
     public static final Term ZERO = new Term(0);
@@ -24,9 +24,10 @@ public record Term(long value) implements Comparable<Term> {
     }
 
     /**
-     * The first term of the next recovery epoch. If two replicas start that epoch independently, their new terms are
-     * ordered like the last terms of their logs. They are equal only if the last terms are, in which case logs of equal
-     * length are identical.
+     * The term with which a replica starts the next recovery epoch. Its offset in that recovery epoch is taken from the
+     * last term of the replica's log. So if two replicas start the recovery epoch independently, their new terms are
+     * ordered like the last terms of their logs. The new terms are equal only if the last terms are, in which case logs
+     * of equal length are identical.
      */
     public Term inNextRecoveryEpoch(Term lastOfLog) {
         return new Term(

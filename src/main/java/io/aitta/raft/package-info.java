@@ -8,22 +8,24 @@
  * <ul>
  *   <li><b>No heartbeats between replicas.</b> An idle group is silent. Nodes exchange heartbeats instead, and tell
  *       their replicas which peers are connected.
- *   <li><b>Leases.</b> Each acknowledgement promises the primary not to help another candidate for a while
- *       ({@code SafetyRules.promiseBinds}). After a restart, a voter assumes that it has promised. If the machine was
- *       suspended, the lease is invalid.
- *   <li><b>Late votes count.</b> A candidate whose timeout expires asks again in the same term, so overload does not make
- *       elections fail ({@code Election}). A node runs only a few at a time ({@code ElectionQueue}).
+ *   <li><b>Leases.</b> With each acknowledgement, a voter promises the primary not to vote for another candidate until
+ *       the lease expires ({@code SafetyRules.promiseBinds}). After a restart, a voter assumes that it has promised. If
+ *       the machine was suspended, the lease is invalid.
+ *   <li><b>Late votes count.</b> A candidate whose timeout expires asks again in the same term, so overload does not
+ *       make elections fail ({@code Election}). A node runs only a few elections at a time ({@code ElectionQueue}).
  *   <li><b>Primary transfer.</b> The primary stops accepting writes, lets the target catch up, and releases its lease.
  *       Queued writes are forwarded to the new primary.
- *   <li><b>New replicas</b> begin as learners, with a snapshot transfer. Until it completes they do not vote, because
- *       the node may have lost data that it once acknowledged. Voters change one at a time.
- *   <li><b>Disks that were restored</b> from a snapshot lack entries that the replica has acknowledged. The primary's
- *       messages tell the replica how much it should have. It loses its vote until it has caught up. This cannot be
- *       detected if all replicas that remember are gone or restored too.
+ *   <li><b>New replicas</b> begin as learners, with a snapshot transfer. They do not vote until the transfer completes,
+ *       because the node may have lost data that it once acknowledged. Voters change one at a time.
+ *   <li><b>Disks that were restored</b> from a volume snapshot lack entries that the replica has acknowledged. The
+ *       primary's messages tell the replica up to which index it has acknowledged the log. If its log is shorter, the
+ *       replica loses its vote until it has caught up. This cannot be detected if all replicas that remember the
+ *       acknowledgements are gone or restored too.
  *   <li><b>Forced recovery</b> after the loss of a majority starts a new recovery epoch of terms. Messages of earlier
- *       ones are ignored, so nodes that come back cannot undo it.
+ *       recovery epochs are ignored, so nodes that come back cannot undo the recovery.
  *   <li><b>Catching up</b> uses the node's cache of entries, then the binlog. The log reaches back as far as the node
- *       retains its binlog. A snapshot of the store ({@code SnapshotServer}) is sent if the entries are gone, or if it is cheaper.
+ *       retains its binlog. A snapshot of the store ({@code SnapshotServer}) is sent if the entries are gone, or if the
+ *       snapshot is cheaper to send than the entries.
  * </ul>
  *
  * <h2>Where things are decided</h2>

@@ -84,7 +84,10 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
                 .build();
     }
 
-    /** Whether the node may start the replica. It must have removed an earlier one completely. */
+    /**
+     * Whether the node may start the replica. If the node had a replica of the partition before, that replica must have
+     * been removed completely.
+     */
     static boolean mayBegin(PartitionId id, ReplicaContext replicaContext) {
         return replicaContext.placements().isHeldBy(replicaContext.self(), id)
                 && !replicaContext.replicas().leaving().contains(id)
@@ -111,11 +114,11 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * The node to forward requests to: the primary, or another replica if no primary is known and this node will have
-     * none.
+     * The node to forward requests to. If this node's own replica is about to start, that can only be the primary.
+     * Otherwise it is any reachable node with a replica, preferably the primary. Empty if there is no such node.
      */
     private Optional<NodeId> target() {
-        return isToCome()
+        return isExpectedHere()
                 ? replicaContext.placements().primaryOf(id).filter(replicaContext::reaches)
                 : replicaContext
                         .placements()
@@ -124,7 +127,7 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     }
 
     /** Whether the topology assigns the partition to this node or is about to, and its replica may start soon. */
-    private boolean isToCome() {
+    private boolean isExpectedHere() {
         return (replicaContext.splits().isUnannounced(id)
                         || replicaContext.placements().holdersOf(id).contains(replicaContext.self()))
                 && !replicaContext.replicas().isSuspended();
@@ -132,7 +135,7 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
 
     private void keepOrReject(Replica.Request request) {
         long now = replicaContext.replicas().clock().nanos();
-        if (!isToCome()) {
+        if (!isExpectedHere()) {
             var reason =
                     replicaContext.placements().isGone(id) ? ErrorReason.PARTITION_NOT_FOUND : ErrorReason.NO_PRIMARY;
             String why = replicaContext.replicas().isSuspended() ? " has corrupt data, and runs" : " holds";

@@ -10,7 +10,10 @@ import org.apache.pekko.persistence.typed.EventAdapter;
 import org.apache.pekko.persistence.typed.EventSeq;
 import org.apache.pekko.persistence.typed.SnapshotAdapter;
 
-/** Converts events and checkpoints to bytes on the thread that owns them, before they are forwarded. */
+/**
+ * Converts events and checkpoints to bytes on the replica's thread, which owns them, before they are handed to the
+ * journal.
+ */
 final class BinlogAdapters {
     static EventAdapter<BinlogEvent, byte[]> events(Corruption corruption) {
         return new EventAdapter<>() {

@@ -23,10 +23,10 @@ import java.util.concurrent.CompletionStage;
  * no search. Reads and decoding run on the journal's threads. Thread-safe.
  */
 final class BinlogHistory implements ChangeLog.Source {
-    /** The size of a read during the search. */
+    /** The bytes to read at each step of the binary search. */
     private static final int PROBE_BYTES = 16 << 10;
 
-    /** Two for each of several readers. */
+    /** The capacity of {@link #hints}. Each read adds two hints, so this is enough for eight concurrent readers. */
     private static final int MAX_HINTS = 16;
 
     /** See {@link Binlogs#read}. */
@@ -46,7 +46,7 @@ final class BinlogHistory implements ChangeLog.Source {
     private final History history;
     private final Rows rows;
     private final Corruption corruption;
-    /** The oldest first. Guarded by {@code this}. */
+    /** Where recent reads began and ended, the oldest first. Guarded by {@code this}. */
     private final ArrayDeque<Hint> hints = new ArrayDeque<>(0);
 
     BinlogHistory(History history, Rows rows, Corruption corruption) {
@@ -90,11 +90,12 @@ final class BinlogHistory implements ChangeLog.Source {
     }
 
     /**
-     * The oldest retained entries after {@code after}, up to the entry {@code lastIndex}: at most {@code maxBytes} of them, or
-     * a single larger one. They are consecutive, but begin later if the next entry is no longer retained.
+     * The oldest retained entries after {@code after}, up to the entry {@code lastIndex}: at most {@code maxBytes} of
+     * them, or a single larger entry. The entries are consecutive. They begin at a later index if entry
+     * {@code after + 1} is no longer retained.
      *
-     * @return empty if there are none, or if the history does not have that entry with {@code lastTerm}. Fails if the journal
-     *     cannot be read, is corrupt, or lacks a row
+     * @return empty if there are no such entries, or if the history does not have entry {@code lastIndex} with
+     *     {@code lastTerm}. Fails if the journal cannot be read, is corrupt, or lacks a row
      */
     private CompletionStage<List<Entry>> read(long after, long lastIndex, long lastTerm, int maxBytes) {
         var chunk = history.chunkAfter(after, lastIndex, lastTerm).orElse(null);
@@ -117,9 +118,10 @@ final class BinlogHistory implements ChangeLog.Source {
     }
 
     /**
-     * Looks for the first entry of a chunk, which is in a row from {@code low} to {@code high}, beginning with {@code guess}.
+     * Searches the journal rows from {@code low} to {@code high} for the first entry of a chunk. This is a binary
+     * search that probes row {@code guess} first.
      *
-     * @return that entry and some of the next; empty if its row is missing
+     * @return the chunk's first entry and some of the entries after it; empty if the row of the first entry is missing
      */
     private CompletionStage<List<Entry>> search(HistoryChunk chunk, long low, long high, long guess, int maxBytes) {
         if (low > high) {
@@ -134,11 +136,14 @@ final class BinlogHistory implements ChangeLog.Source {
                     var last = found.get(found.size() - 1);
                     return last.index() < wanted
                             ? search(chunk, last.row() + 1, high, (last.row() + 1 + high) / 2, maxBytes)
-                            : CompletableFuture.completedFuture(take(chunk, found, maxBytes));
+                            : CompletableFuture.completedFuture(selectEntries(chunk, found, maxBytes));
                 });
     }
 
-    /** The entries in about {@code maxBytes} of rows. It reads further if those rows have only other events. */
+    /**
+     * Reads about {@code maxBytes} of journal rows, and returns their entries. If these rows have only events without
+     * entries, such as votes, it reads on, up to {@code lastRow}.
+     */
     private CompletionStage<List<EntryInRow>> entriesFrom(long fromRow, long lastRow, int maxBytes) {
         return rows.read(fromRow, lastRow, maxBytes).thenCompose(page -> {
             var found = new ArrayList<EntryInRow>();
@@ -155,8 +160,11 @@ final class BinlogHistory implements ChangeLog.Source {
         });
     }
 
-    /** The first entries of a chunk among those that were read. */
-    private List<Entry> take(HistoryChunk chunk, List<EntryInRow> found, int maxBytes) {
+    /**
+     * Selects the chunk's first consecutive entries from {@code found}, up to {@code maxBytes} but at least one, and
+     * remembers their rows as hints.
+     */
+    private List<Entry> selectEntries(HistoryChunk chunk, List<EntryInRow> found, int maxBytes) {
         var taken = new ArrayList<Entry>();
         long bytes = 0;
         long nextRow = found.get(found.size() - 1).row() + 1;
@@ -190,7 +198,10 @@ final class BinlogHistory implements ChangeLog.Source {
         hints.addLast(hint);
     }
 
-    /** A hint stays true when entries are replaced, because their replacements are in later rows. */
+    /**
+     * The lowest row that can have the chunk's first entry, according to the hints. A hint stays true when Raft
+     * replaces entries, because the replacements are in later rows.
+     */
     private synchronized long firstPossibleRow(HistoryChunk chunk) {
         long row = chunk.getFirstRow();
         for (var hint : hints) {

@@ -18,29 +18,44 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides at each checkpoint how much of its binlog each replica of the node retains ({@link RetentionPlan}), and from which
- * lag on a snapshot is cheaper than the binlog. Secondaries retain as much as primaries, because they may take over. The
- * known readers are the other members of a group, and the next incremental backup. Used only by the {@link Checkpointer}.
+ * Decides at each checkpoint how much of its binlog each replica of the node retains ({@link RetentionPlan}), and how
+ * far a peer must lag for a snapshot to be cheaper than the binlog. Secondaries retain as much as primaries, because
+ * they may take over. The known readers are the other members of a group, and the next incremental backup. Used only by
+ * the {@link Checkpointer}.
  */
 public class BinlogRetention {
-    /** A replica that lacks at most this much never gets a snapshot to save time. */
+    /**
+     * A replica that lags by at most this many bytes always catches up from the binlog, if the entries are retained.
+     */
     private static final long SMALL_LAG_BYTES = 64 << 20;
 
-    /** The history that a snapshot brings for watches. */
+    /**
+     * A snapshot transfer includes this many bytes of the newest entries, so that watches can resume on the receiver.
+     */
     private static final long SNAPSHOT_HISTORY_BYTES = 16 << 20;
 
-    /** The binlog of the topology is in SQL and outside the budget. */
+    /**
+     * The bytes that the binlog of {@code _meta}, the topology's table, retains. That binlog is in a SQL database, and
+     * does not count toward the node's budget.
+     */
     private static final long META_BYTES = 16 << 20;
 
-    /** The budget while a rollback is possible. Release 0.1.0 needs heap for each retained entry. */
+    /**
+     * The maximum budget while the cluster can still be rolled back to release 0.1.0, which needs heap for each
+     * retained entry.
+     */
     private static final long ROLLBACK_BYTES = 256 << 20;
 
     private static final Logger LOG = LoggerFactory.getLogger(BinlogRetention.class);
 
-    /** @param name for operators */
+    /**
+     * A replica or backup that will read the entries after index {@code neededAfter}.
+     *
+     * @param name describes the reader in logs and reports
+     */
     private record Reader(String name, long neededAfter) {}
 
-    /** @param readers those whose next entry is still retained */
+    /** @param readers the readers whose next entry is still retained */
     private record Binlog(
             LocalReplica replica, Input.StoreFlushed flushed, List<Reader> readers, RetentionPlan.Log log) {}
 
@@ -69,8 +84,8 @@ public class BinlogRetention {
     }
 
     /**
-     * Completes the inputs that tell the replicas of a flush, and publishes {@link LocalReplicas#retention}. May block on
-     * the store.
+     * Decides how much each binlog retains after a flush of the store. Returns the given inputs with {@code trimTo} and
+     * {@code snapshotTo} filled in, and publishes {@link LocalReplicas#retention}. May block on the store.
      */
     Map<LocalReplica, Input.StoreFlushed> plan(Map<LocalReplica, Input.StoreFlushed> flushed) {
         long budget = budgetBytes();
@@ -117,8 +132,10 @@ public class BinlogRetention {
     }
 
     /**
-     * The last entry for the lack of which a snapshot is cheaper; 0 if there is none. A snapshot costs its rows, and the
-     * history that it brings ({@link #snapshotHistoryAfter}). The simulator overrides this, to get many snapshots.
+     * Computes {@link Input.StoreFlushed#snapshotTo}: a peer that lacks the entry at this index lags so far that a
+     * snapshot is cheaper than the binlog. 0 if a snapshot is never cheaper. The cost of a snapshot is its rows plus
+     * the entries that are sent with it ({@link #snapshotHistoryAfter}). The simulator overrides this method, to get
+     * many snapshots.
      */
     long snapshotTo(LocalReplica replica, long flushed) {
         if (replica.history.indexBefore(flushed, SMALL_LAG_BYTES) == 0) {
@@ -134,11 +151,12 @@ public class BinlogRetention {
     }
 
     /**
-     * The index after which a snapshot brings the entries of its source. All of them could delay the new replica by hours.
-     * So it brings the newest ones, and those since the last backup unless these are larger than the snapshot.
+     * The index after which the source's entries are sent along with a snapshot. Sending all retained entries could
+     * delay the new replica by hours. So only the newest entries are sent, for watches, and the entries since the last
+     * backup, unless these are larger than the snapshot itself.
      *
-     * @param index of the snapshot
-     * @param backupMillis the time of the last backup; 0 if there is none
+     * @param index the log index of the snapshot
+     * @param backupMillis when the last backup began, in Unix milliseconds; 0 if there is none
      */
     static long snapshotHistoryAfter(History history, long index, long snapshotBytes, long backupMillis) {
         long forWatches = history.indexBefore(index, SNAPSHOT_HISTORY_BYTES);

@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Serves the reads of this node's replicas that take too long for the calling thread: pages of scans, counts and
- * changes. It makes no difference which node asks. A scan or count holds a snapshot while it reads, so the limit on
- * open snapshots also limits their concurrency. Thread-safe.
+ * changes. Requests of this node and of other nodes are treated alike. A scan or count holds a snapshot while it reads,
+ * so the limit on open snapshots also limits their concurrency. Thread-safe.
  */
 public final class BulkReads {
     /**
@@ -98,7 +98,10 @@ public final class BulkReads {
         return replicas.get(replica.id()) == replica;
     }
 
-    /** A scan that waits for the disk counts towards the node's disk reads, and leaves the bulk threads to others. */
+    /**
+     * The threads for scans and counts. While the disk is slow, these are the I/O threads, so that a scan counts toward
+     * the node's budget of disk reads and does not block a thread of the bulk dispatcher.
+     */
     private Executor executorForRows() {
         var coldReads = replicas.coldReads();
         return coldReads.isDiskSlow() ? coldReads.executor(IoThreads.Priority.BACKGROUND) : executor;
@@ -136,18 +139,18 @@ public final class BulkReads {
         if (query instanceof Query.Release) {
             openScans.release(id.get().number(), replica.id());
         }
-        return openScans.take(id.get().number(), replica.id());
+        return openScans.acquire(id.get().number(), replica.id());
     }
 
     private void withSnapshot(
             LocalReplica replica, Query query, ReadLevel level, Taken taken, Consumer<Optional<BulkReply>> then) {
-        if (taken instanceof Taken.Yours yours) {
+        if (taken instanceof Taken.Acquired acquired) {
             Supplier<Optional<BulkReply>> read = () -> query instanceof ScanQuery scan
-                    ? scan(replica, scan, level, yours.snapshot())
+                    ? scan(replica, scan, level, acquired.snapshot())
                     : count(replica, (Query.Count) query, level);
             execute(executorForRows(), replica, read, reply -> {
-                // Before the response, because the next request may come immediately.
-                giveBack(yours.snapshot(), query, reply.orElse(null));
+                // Release the snapshot before responding, because the request for the next page may come immediately.
+                giveBack(acquired.snapshot(), query, reply.orElse(null));
                 then.accept(reply);
             });
         } else if (taken == Taken.Gone.INSTANCE) {
@@ -161,7 +164,10 @@ public final class BulkReads {
         }
     }
 
-    /** The snapshot of a scan with only one page is closed, because a retry can take a new one. */
+    /**
+     * Keeps or closes a snapshot after a read. It is kept if more pages follow, and for a short time after the last of
+     * several pages. The snapshot of a scan with only one page is closed, because a retry can take a new snapshot.
+     */
     private void giveBack(Snapshot snapshot, Query query, BulkReply reply) {
         if (reply instanceof ScanReply.Page page && !page.snapshot().isEmpty()) {
             openScans.giveBack(snapshot);
@@ -232,7 +238,7 @@ public final class BulkReads {
                 level,
                 leased -> {
                     var estimate = replica.store().estimate(query.selection(), replica.nowMillis());
-                    // Afterwards, because a split may be applied at any time.
+                    // Check the slots after estimating, because a split may be applied at any time.
                     return SlotRanges.of(replica.store().applyState())
                                     .contains(query.selection().slots())
                             ? new CountReply.Counted(estimate, replica.newestIndex())
@@ -248,7 +254,7 @@ public final class BulkReads {
         Runnable listener = () -> woken.complete(null);
         replica.progressListeners().add(listener);
         if (replica.appliedIndex() > query.after() || !isRunning(replica)) {
-            // That happened before the listener was registered.
+            // The replica has applied an entry, or stopped, before the listener was registered.
             listener.run();
         }
         Supplier<Optional<BulkReply>> read = () -> replica.getsNewEntries()

@@ -10,18 +10,21 @@ import java.util.concurrent.TimeUnit;
  * gigabytes at once. Thread-safe.
  */
 final class CatchUpBudget {
-    /** The size of one read of each partition, for all partitions together. */
+    /**
+     * The bytes that are divided evenly among the partitions that catch up. A partition's part is the size of each of
+     * its reads.
+     */
     private static final int TOTAL_BYTES = 2 << 20;
 
     private static final int MIN_READ_BYTES = 16 << 10;
 
-    /** A partition that has not read for this long has no share. */
+    /** A partition that has not read its binlog for this long no longer counts as catching up. */
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /** The time of each partition's last read, the earliest first. */
     private final LinkedHashMap<PartitionId, Long> lastReads = new LinkedHashMap<>();
 
-    /** The size of a read that a partition begins now. */
+    /** Records that a partition begins a binlog read now, and returns the maximum size of that read in bytes. */
     synchronized int bytesOfRead(PartitionId partition, long nowNanos) {
         lastReads.remove(partition);
         lastReads.put(partition, nowNanos);

@@ -18,8 +18,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The applied entries of one replica, for watches, incremental backups and snapshot transfers. The newest ones are read
- * from the {@link LogCache} and the others from the binlog, both without a message to the replica.
+ * The applied entries of one replica, for watches, incremental backups and snapshot transfers. The newest entries are
+ * read from the {@link LogCache} and older entries from the binlog, both without a message to the replica.
  *
  * <p>Thread-safe. The public methods block while the binlog is read or replayed, so they are for the threads that do
  * bulk work. They throw {@link JournalException} if that fails or takes more than {@link #TIMEOUT_SECONDS}.
@@ -36,30 +36,33 @@ public final class ChangeLog {
         }
     }
 
-    /** The changes of one entry in the span. */
+    /** The changes that the log entry at {@code index} made in the requested key span. */
     public record Changed(long index, StoredChanges changes) {
-        /** A split concerns all readers, whatever their span: it tells them where the changes of some keys continue. */
+        /**
+         * Whether a reader must get this entry: it has changes in the span, or is a split. A split concerns all
+         * readers, whatever their span, because it tells them which partition has the later changes of some keys.
+         */
         public boolean isRelevant() {
             return changes.getChangesCount() > 0 || changes.hasSplit();
         }
 
-        /** The same entry with only its changes in a span. Of a removed range, only the part in the span is left. */
+        /** The same entry with only its changes in a span. A range deletion is clipped to the span. */
         public Changed within(KeySpan span) {
             if (span.equals(KeySpan.ALL)) {
                 return this;
             }
-            var inside = changes.toBuilder().clearChanges();
+            var inSpan = changes.toBuilder().clearChanges();
             for (var change : changes.getChangesList()) {
                 if (change.getKind() == Change.Kind.RANGE_DELETED) {
                     var part = new KeySpan(change.getKey(), change.getTo()).intersection(span);
                     if (!part.isEmpty()) {
-                        inside.addChanges(change.toBuilder().setKey(part.from()).setTo(part.to()));
+                        inSpan.addChanges(change.toBuilder().setKey(part.from()).setTo(part.to()));
                     }
                 } else if (span.contains(change.getKey())) {
-                    inside.addChanges(change);
+                    inSpan.addChanges(change);
                 }
             }
-            return new Changed(index, inside.build());
+            return new Changed(index, inSpan.build());
         }
     }
 
@@ -72,7 +75,10 @@ public final class ChangeLog {
         CompletionStage<List<Entry>> entriesAfter(long after, ApplyStateRecord upTo);
     }
 
-    /** Incomplete while the binlog may disagree with the store: before its replay, and while a snapshot is installed. */
+    /**
+     * The binlog to read from. The future is incomplete, so that readers wait, while the binlog may disagree with the
+     * store: before the binlog is replayed, and while a snapshot is being installed.
+     */
     private volatile CompletableFuture<Source> source = new CompletableFuture<>();
 
     private final LogCache.Tail recent;
@@ -102,15 +108,15 @@ public final class ChangeLog {
         long bytes = 0;
         long lookedAtTo = after;
         for (var entry : entries) {
-            var inside = changesOf(entry).within(span);
-            if (inside.isRelevant()) {
-                bytes += inside.changes().getSerializedSize();
+            var inSpan = changesOf(entry).within(span);
+            if (inSpan.isRelevant()) {
+                bytes += inSpan.changes().getSerializedSize();
                 if (bytes > maxBytes && !found.isEmpty()) {
                     break;
                 }
-                found.add(inside);
+                found.add(inSpan);
             }
-            lookedAtTo = inside.index();
+            lookedAtTo = inSpan.index();
         }
         return Optional.of(new Changes(found, lookedAtTo));
     }
@@ -157,7 +163,7 @@ public final class ChangeLog {
 
     // ---- for the replica's thread -------------------------------------------------------------------------------
 
-    /** Makes readers wait for {@link #open}. */
+    /** Clears the cached entries, and makes readers wait until {@link #open} is called. */
     synchronized void suspend() {
         recent.clear();
         if (source.isDone()) {
@@ -165,7 +171,7 @@ public final class ChangeLog {
         }
     }
 
-    /** Does nothing unless readers wait. */
+    /** Lets readers use the binlog. Does nothing if it is open already and {@link #suspend} was not called since. */
     void open(Source binlog) {
         source.complete(binlog);
     }

@@ -16,12 +16,14 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Flushes the store to disk, so that the replicas can truncate their binlogs. One flush serves all replicas of the
- * node. It happens periodically, and earlier if much was written or if the binlogs must give way to other data.
+ * node. It happens periodically, and earlier if much was written or if the binlogs must shrink because other data needs
+ * the disk space.
  */
 public final class Checkpointer {
     /**
-     * After a restart, all entries since the last checkpoint are in memory together, so they must fit into the heap.
-     * They borrow from the share of the clients, which a starting node hardly uses.
+     * The maximum bytes of entries between two checkpoints. After a restart, all entries since the last checkpoint are
+     * in memory together, so they must fit into the heap. They borrow from the clients' share of the heap, which a
+     * starting node hardly uses.
      */
     public static final long MAX_REPLAY_BYTES = HeapShare.CLIENTS.bytes() / 2;
 
@@ -53,7 +55,7 @@ public final class Checkpointer {
     /**
      * Flushes the store periodically, until the actor system terminates.
      *
-     * @param interval from the end of one flush to the beginning of the next
+     * @param interval the time from the end of one flush to the beginning of the next
      * @param maxBytes the next flush starts earlier if entries of this size were applied since the last one started
      */
     public static void start(
@@ -89,7 +91,7 @@ public final class Checkpointer {
     private void flush() {
         var applied = new LinkedHashMap<LocalReplica, Input.StoreFlushed>();
         for (var replica : replicas.all()) {
-            // This was applied before the flush starts, so it is on disk when the flush completes.
+            // These entries were applied before the flush starts, so they are on disk when the flush completes.
             var applyState = replica.store().applyState();
             if (replica.status().isPresent()) {
                 applied.put(
@@ -104,7 +106,8 @@ public final class Checkpointer {
                 flushed = applied;
             }
         } finally {
-            // Even if the flush has failed: it may need the space of old entries. Idle replicas have old entries too.
+            // Trim the binlogs even if the flush has failed, because the next flush may need the disk space of old
+            // entries. Trim them also if nothing was flushed, because the entries of idle replicas grow old too.
             retention.plan(Maps.filterKeys(flushed, applied::containsKey)).forEach(LocalReplica::decide);
         }
     }

@@ -5,12 +5,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Detects that a node's clients wait for something that snapshots compete for. A saturated disk shows as a slow group
- * commit of the binlog. Saturated CPUs show as a task that waits for a thread of the replicas. {@link SnapshotWindow}
- * covers the network. For one caller at a time.
+ * Detects that a node's clients wait for the disk or the CPUs, for which snapshot transfers compete with them. A
+ * saturated disk shows as a slow group commit of the binlog. Saturated CPUs show as a task that waits for a thread of
+ * the replicas. {@link SnapshotWindow} covers the network. Must not be called concurrently.
  */
 public final class ClientDelays implements SpareBandwidth.Clients {
-    /** Several times an fsync on a cloud volume that is not saturated. */
+    /**
+     * A group commit that takes longer than this shows a saturated disk. It is several times the duration of an fsync
+     * on an unsaturated cloud volume.
+     */
     private static final long SLOW_COMMIT_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private static final long SLOW_SCHEDULING_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
@@ -19,7 +22,10 @@ public final class ClientDelays implements SpareBandwidth.Clients {
     private final LongSupplier commitNanos;
     private final Executor replicaThreads;
 
-    /** How long the last probe has waited for a thread; {@link Long#MAX_VALUE} while it still waits. */
+    /**
+     * How long the last probe task waited for a replica thread; {@link Long#MAX_VALUE} while that task is still
+     * waiting.
+     */
     private volatile long schedulingNanos;
 
     /** @param commitNanos how long the current group commit has been running; 0 if there is none */

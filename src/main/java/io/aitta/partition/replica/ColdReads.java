@@ -10,11 +10,11 @@ import java.util.function.Supplier;
 
 /**
  * Keeps the threads that serve all clients from waiting for the disk. They run each request {@link #withoutWaiting}. A
- * request that misses the caches is set aside, {@link IoThreads} {@link #load} its rows, and it runs again. The models are
- * the swap threads of Redis-on-Rocks and Garnet's pending operations.
+ * request that misses the caches is set aside, {@link IoThreads} {@link #load} its rows, and the request runs again.
+ * The design follows the swap threads of Redis-on-Rocks and Garnet's pending operations.
  *
- * <p>Loading is only a hint. It fills the caches, and the request then reads as it always does. The last attempt may wait
- * for the disk, so a wrong guess or an eviction costs time, but neither correctness nor progress.
+ * <p>Loading is only a prefetch. It fills the caches, and the request then reads as it always does. The last attempt
+ * may wait for the disk, so a wrong guess or an eviction costs time, but neither correctness nor progress.
  *
  * <p>There is one for each node. Thread-safe. Not final, because the simulator replaces the disk and the threads.
  */
@@ -23,13 +23,16 @@ public class ColdReads {
     private final IoThreads threads;
     private final LongAdder loads = new LongAdder();
 
-    /** @param ioThreads the most disk reads in flight; at least 1 */
+    /** @param ioThreads the maximum number of concurrent disk reads; at least 1 */
     public ColdReads(DiskLatency disk, int ioThreads) {
         this.disk = disk;
         this.threads = new IoThreads(ioThreads);
     }
 
-    /** False while the caches or the page cache serve the reads. Nothing is set aside then. */
+    /**
+     * Whether reads of the store currently wait for the disk. False while RocksDB's caches or the page cache serve
+     * them; no request is set aside then.
+     */
     public final boolean isDiskSlow() {
         return disk.isSlow();
     }
@@ -39,7 +42,7 @@ public class ColdReads {
         return disk.withoutWaiting(work);
     }
 
-    /** Runs work that may wait for the disk. */
+    /** Returns an executor that runs work on the I/O threads, where it may wait for the disk. */
     Executor executor(Priority priority) {
         return work -> threads.execute(priority, work);
     }
@@ -60,7 +63,9 @@ public class ColdReads {
         return threads;
     }
 
-    /** How often requests were set aside since the node was started. Those that share a load count once. */
+    /**
+     * How often requests were set aside since the node was started. Requests whose rows are loaded together count once.
+     */
     public final long loads() {
         return loads.sum();
     }

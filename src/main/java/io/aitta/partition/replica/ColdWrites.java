@@ -12,11 +12,15 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * Loads the rows of the operations that a primary has deferred, and tells their lanes when to send them again. The primary
- * keeps no state for them: they wait in their lanes. The loading overlaps with the commit of the entry that deferred them.
+ * Loads the rows of the operations that a primary has deferred, and tells their lanes when to send them again. The
+ * primary keeps no state for deferred operations: they wait in their lanes. The loading overlaps with the commit of the
+ * entry that deferred them.
  */
 record ColdWrites(LocalReplica local) implements Deferral {
-    /** A lane waits half as long for {@link Replica.Loaded}, and then sends the operations again. */
+    /**
+     * The time limit for loading rows. A lane waits only half this long for {@link Replica.Loaded}, and then sends the
+     * operations again anyway.
+     */
     private static final long LOAD_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     @Override
@@ -31,7 +35,12 @@ record ColdWrites(LocalReplica local) implements Deferral {
         return hasEnded::get;
     }
 
-    /** @param outcomes those of the write's first operations */
+    /**
+     * Loads the rows of a batch's deferred operations, and sends {@link Replica.Loaded} to the lane for each connection
+     * whose rows are loaded.
+     *
+     * @param outcomes the outcomes of the operations that were evaluated, which are a prefix of the batch
+     */
     void loadDeferred(Replica.Write write, List<byte[]> outcomes) {
         var byConnection = new LinkedHashMap<Integer, List<byte[]>>();
         for (int i = 0; i < Math.min(outcomes.size(), write.tags().size()); i++) {

@@ -10,10 +10,10 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
  * Supervises the actors that a node cannot run without. An actor that throws is stopped, and its messages are silently
- * dropped. If that happens to one of these, the whole node restarts.
+ * dropped. If that happens to a critical actor, the whole node restarts.
  */
 public final class CriticalActors {
-    /** Why the actor system has stopped. */
+    /** The shutdown reason of an actor system whose critical actor has stopped. */
     public record Failed(String actor) implements CoordinatedShutdown.Reason {}
 
     private CriticalActors() {}

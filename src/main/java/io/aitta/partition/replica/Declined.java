@@ -2,5 +2,5 @@ package io.aitta.partition.replica;
 
 import io.aitta.topology.reconciler.ReplicaCommand;
 
-/** A command that a replica did not start. The message is for the log: the reconciler simply tries again. */
+/** An admin command that a replica did not start. The message is only logged: the reconciler simply tries again. */
 public record Declined(ReplicaCommand command, String message) {}

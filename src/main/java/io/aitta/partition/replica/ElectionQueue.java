@@ -6,13 +6,15 @@ import java.util.TreeSet;
 
 /**
  * Limits the elections that the replicas of a node run at the same time. When a node with thousands of primaries fails,
- * their elections are all due at once. Run together, each would wait behind all others at every step, and so would the
- * requests to the partitions that still have a primary. Run a few at a time, they end one after the other.
+ * their elections are all due at once. If they all ran together, each would wait behind all others at every step, and
+ * so would the requests to the partitions that still have a primary. If only a few run at a time, they complete one
+ * after the other.
  *
- * <p>An election counts while its replica waits for the other voters, so the slower they are, the fewer elections start.
- * That also limits the work of the voters, which respond without a queue of their own. An election that is rejected, or
- * gets no response to several attempts, goes back into the queue behind those with fewer attempts. So groups that cannot
- * elect a primary do not hold up those that can. {@code _meta} never waits, and neither does a primary transfer.
+ * <p>An election counts as running while its replica waits for the other voters, so the slower they are, the fewer
+ * elections start. That also limits the work of the voters, which respond without a queue of their own. An election
+ * that is rejected, or gets no response to several attempts, goes back into the queue behind the elections with fewer
+ * attempts. So groups that cannot elect a primary do not hold up groups that can. {@code _meta} never waits, and
+ * neither does a primary transfer.
  *
  * <p>The queue only delays a timer of {@link io.aitta.raft.RaftNode}, so neither Raft's safety nor that of the lease
  * depends on it. Thread-safe.
@@ -25,8 +27,8 @@ final class ElectionQueue {
     static final int MAX_RUNNING = 32;
 
     /**
-     * From this many attempts on, which take 4.5 to 9 s by default, an election gives up its place at each timeout.
-     * Further attempts do not lower its priority, so that none starves.
+     * Once an election has made this many attempts, which take 4.5 to 9 s by default, it returns to the queue at each
+     * timeout if other elections are waiting. Further attempts do not lower its priority, so that no election starves.
      */
     static final int MAX_COUNTED_ATTEMPTS = 4;
 
@@ -48,7 +50,7 @@ final class ElectionQueue {
         return new Ticket(partition.equals(PartitionId.META));
     }
 
-    /** The number of elections that are due, but wait for others. */
+    /** The number of elections that are due, but wait for a running election to complete. */
     synchronized int waiting() {
         return waiting.size();
     }
@@ -129,8 +131,9 @@ final class ElectionQueue {
         }
 
         /**
-         * Leaves the queue, and says whether the replica's election is in progress. It then counts even above the limit,
-         * because a late pre-vote or a primary transfer starts an election without asking.
+         * Removes this ticket from the queue, and records whether the replica's election is in progress. Such an
+         * election counts as running even above {@link ElectionQueue#MAX_RUNNING}, because a late pre-vote response or
+         * a primary transfer starts an election without {@link #tryStart}.
          */
         void setRunning(boolean isRunning) {
             var next = isRunning ? State.RUNNING : State.IDLE;

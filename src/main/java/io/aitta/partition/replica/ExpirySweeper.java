@@ -24,20 +24,24 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * Removes expired keys by ordinary writes, if the partition's primary is on this node, and measures how late that is
  * ({@link LocalReplica#expiryLagMillis}). There is one sweeper for each node.
  *
- * <p>It makes removal timely, also in a partition that gets no writes. Each partition has one removal in progress until
- * nothing is overdue, and these take turns with the clients' writes in its queue. The sweeper need not outrun the
- * clients: {@link io.aitta.kv.Evaluator} makes them remove more keys than they add.
+ * <p>The sweeper makes removal timely, even in a partition that gets no writes. A partition has one removal write in
+ * progress at a time, until no expired key is left. These writes take turns with the clients' writes in the partition's
+ * queue. The sweeper need not outrun the clients: {@link io.aitta.kv.Evaluator} makes their writes remove more expired
+ * keys than they add.
  */
 public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command> {
     public sealed interface Command {}
 
-    private enum Look implements Command {
+    private enum Check implements Command {
         INSTANCE
     }
 
     private record Responded(LocalReplica replica, long beganMillis, WriteReply response) implements Command {}
 
-    /** @param nextMillis null if the search has failed */
+    /**
+     * @param nextMillis the earliest expiry time of the replica's keys, in Unix milliseconds; null if the search has
+     *     failed
+     */
     private record Searched(LocalReplica replica, long dueMillis, Long nextMillis, Throwable failure)
             implements Command {}
 
@@ -52,8 +56,8 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private final Set<LocalReplica> inFlight = new HashSet<>();
 
-    // No replica needs another check until LocalReplicas.changes() differs from the first, or the time reaches the
-    // second.
+    // No replica needs another check until LocalReplicas.changes() differs from checkedChanges, or the time reaches
+    // earliestExpiryMillis.
     private long checkedChanges = -1;
     private long earliestExpiryMillis;
 
@@ -76,13 +80,13 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         this.replicas = replicas;
         this.partitions = partitions;
         removal = Operations.removeExpired(settings.batchSize());
-        timers.startTimerWithFixedDelay(Look.INSTANCE, settings.interval());
+        timers.startTimerWithFixedDelay(Check.INSTANCE, settings.interval());
     }
 
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
-                .onMessage(Look.class, look -> onCheck())
+                .onMessage(Check.class, tick -> onCheck())
                 .onMessage(Responded.class, this::onResponded)
                 .onMessage(Searched.class, this::onSearched)
                 .build();
@@ -102,7 +106,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         return this;
     }
 
-    /** Queues a replica that has keys which expired at this time or earlier. */
+    /** Queues the replica for a removal if it has keys that expired at {@code dueMillis} or earlier. */
     private void check(LocalReplica replica, long dueMillis) {
         if (searching.contains(replica)) {
             return;
@@ -122,7 +126,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private Behavior<Command> onSearched(Searched searched) {
         searching.remove(searched.replica());
-        // The checks have skipped the replica during the search, so the next one must not be left out.
+        // The checks have skipped the replica during the search, so the next check must look at all replicas.
         checkedChanges = -1;
         if (searched.failure() == null) {
             queueIfDue(searched.replica(), searched.nextMillis(), searched.dueMillis());
@@ -149,7 +153,10 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         }
     }
 
-    /** {@link Long#MAX_VALUE} if no key will expire, or if it is not for this replica to remove it. */
+    /**
+     * The earliest expiry time of the replica's keys, in Unix milliseconds. {@link Long#MAX_VALUE} if no key will
+     * expire, or if the replica is not a serving primary and so removes no keys.
+     */
     private static long nextExpiryMillis(LocalReplica replica) {
         boolean isPrimary = replica.status()
                 .filter(status -> status.role() == Status.Role.PRIMARY && status.serving())

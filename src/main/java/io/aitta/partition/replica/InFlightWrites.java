@@ -19,16 +19,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Writes that are in the binlog and not committed yet, by log index. Holds their outcomes until then, and ensures
- * that each write gets a response. Used only by the log's actor, and by its parent after the log has
- * terminated.
+ * Writes that are in the binlog and not committed yet, by log index. Holds their outcomes until then, and ensures that
+ * each write gets a response. Used only by the {@link ReplicaLog} actor, and by its parent {@link Replica} after that
+ * actor has terminated.
  */
 final class InFlightWrites {
-    /** The minimum duration of writes whose stages are reported. */
+    /** A response includes its {@link WriteStages} only if the write took at least this long. */
     private static final long REPORT_THRESHOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     /**
-     * @param writes those that get their response when committed
+     * @param writes the writes that get their response when the entry is committed
      * @param sinceNanos when the first of the writes arrived
      * @param proposedNanos when the writes were proposed
      * @param acceptedNanos when the writes were in the binlog
@@ -71,19 +71,22 @@ final class InFlightWrites {
         begun++;
     }
 
-    /** The writes of the last batch that were not evaluated. */
+    /** The writes of the last batch that were not evaluated, and that {@link Replica} must queue again. */
     List<Write> rest() {
         return rest;
     }
 
-    /** The number of proposed batches. The replica reads it when the log has stopped. */
+    /**
+     * The number of batches that {@link ReplicaLog} has begun to process. After that actor has stopped, {@link Replica}
+     * uses this number to tell whether its last batch was processed.
+     */
     long begun() {
         return begun;
     }
 
     /**
-     * Records that the proposed writes are in the log at {@code index}. If none were proposed, the entry there has no
-     * data.
+     * Records that the proposed writes are in the log at {@code index}. There may be no such writes, for example if the
+     * entry is a membership change or a split.
      *
      * @return the number of proposed operations that were not deferred
      */
@@ -104,7 +107,7 @@ final class InFlightWrites {
             }
         }
         // Entries that this primary appended here in an earlier term were overwritten. Another replica may still have
-        // them.
+        // and commit them, so the outcome of their writes is unknown.
         var cutOff = batches.tailMap(index, true);
         if (!cutOff.isEmpty()) {
             cutOff.values().forEach(batch -> respondUnknown(batch.writes(), "another primary took over"));
@@ -165,7 +168,10 @@ final class InFlightWrites {
         return stages.totalNanos() >= REPORT_THRESHOLD_NANOS ? stages : null;
     }
 
-    /** Entries up to {@code index} were skipped by installing a snapshot. */
+    /**
+     * Called when a snapshot up to {@code index} was installed. The entries up to there are never applied here, so the
+     * outcome of their writes is unknown.
+     */
     void skippedTo(LogIndex index) {
         var skipped = batches.headMap(index, true);
         skipped.values()

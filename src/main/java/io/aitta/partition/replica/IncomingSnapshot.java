@@ -13,7 +13,8 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
  * Tracks the snapshot that this replica fetches when it lags too far behind. It has three states: idle, fetching from
- * one node, or complete and waiting for {@code RaftNode} to install or discard it. Used only by the log's actor.
+ * one node, or complete and waiting for {@code RaftNode} to install or discard it. Used only by the {@link ReplicaLog}
+ * actor.
  */
 final class IncomingSnapshot {
     private final ActorContext<ReplicaLog.Command> context;
@@ -34,8 +35,9 @@ final class IncomingSnapshot {
     }
 
     /**
-     * Starts fetching a snapshot. Does nothing if one from this node is being fetched, if one is complete, or if the
-     * node has too many fetches or no free space. The primary will offer it again.
+     * Starts fetching a snapshot from node {@code from}, and cancels a fetch from any other node. No fetch starts if a
+     * snapshot is already being fetched from that node, if a complete snapshot waits to be installed, or if this node
+     * has too many fetches or no free space. The primary repeats its offer, so a fetch can start later.
      */
     void fetch(NodeId from) {
         if (fetchingFrom.isPresent() && fetchingFrom.get().equals(from) || snapshot != null) {
@@ -61,7 +63,7 @@ final class IncomingSnapshot {
         }
     }
 
-    /** False if this fetch was canceled. */
+    /** Whether {@code fetcher} runs the current fetch; false if its fetch was canceled. */
     boolean isFetchedBy(ActorRef<SnapshotFetcher.Command> fetcher) {
         return fetcher.equals(fetch);
     }
@@ -87,7 +89,7 @@ final class IncomingSnapshot {
     }
 
     /**
-     * Replaces the replica's data with the snapshot. That is durable after the next flush of the store.
+     * Replaces the replica's data with the snapshot. The new data is durable after the next flush of the store.
      *
      * @return the snapshot's index
      */

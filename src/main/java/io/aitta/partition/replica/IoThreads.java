@@ -11,12 +11,12 @@ import java.util.concurrent.TimeUnit;
  * The threads that wait for the disk on behalf of all partitions. Each has one read in flight, so their number is the
  * node's budget of disk reads. Threads live only while there is work, so the pool needs no shutdown. Thread-safe.
  *
- * <p>Requests go first. Background work gets at most half of the threads, so that a request finds a free one soon. It
- * gets a sixteenth in any case, so that it cannot starve.
+ * <p>Requests go first. Background work gets at most half of the threads, so that a request finds a free thread soon.
+ * Background work is guaranteed a sixteenth of the threads, so that it cannot starve.
  */
 public final class IoThreads {
     enum Priority {
-        /** A client waits for it. */
+        /** Work that a client is waiting for. */
         REQUEST,
 
         /** Scans, and the removal of expired keys. */
@@ -29,7 +29,7 @@ public final class IoThreads {
     private final int guaranteedToBackground;
     private final int maxForBackground;
 
-    /** The counters bound the threads. The pool only reuses them. */
+    /** The pool is unbounded, and only serves to reuse threads. {@link #running} enforces the limit. */
     private final Executor pool = new ThreadPoolExecutor(
             0,
             Integer.MAX_VALUE,
@@ -49,7 +49,7 @@ public final class IoThreads {
     private int running;
     private int runningInBackground;
 
-    /** @param limit at least 1 */
+    /** @param limit the maximum number of threads; at least 1 */
     IoThreads(int limit) {
         this.limit = limit;
         guaranteedToBackground = Math.max(1, limit / 16);
@@ -93,7 +93,7 @@ public final class IoThreads {
         return next();
     }
 
-    /** Takes a task, which counts as running from now on. Null if none may start. */
+    /** Dequeues the next task, and counts it as running. Returns null if no task may start now. */
     private Task next() {
         if (running == limit) {
             return null;

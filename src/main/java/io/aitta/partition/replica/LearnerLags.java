@@ -14,8 +14,8 @@ import java.util.function.Function;
  * acknowledged. This needs only the primary's monotonic clock, and keeps growing while a learner is down or cut off. It is
  * an upper bound for the writes that a failover to the learner would lose. Thread-safe.
  *
- * <p>Commit times are kept only for entries that a learner lacks. If they are too many, neighbors are merged, so a lag may be
- * too high by a small part of itself.
+ * <p>Commit times are kept only for entries that a learner lacks. If there are too many, adjacent commit times are
+ * merged, so a reported lag may be too high by a small fraction.
  */
 final class LearnerLags {
     private static final int MAX_COMMITS = 64;
@@ -24,16 +24,16 @@ final class LearnerLags {
     /** The entries after the previous commit, up to {@code index}, were committed at {@code nanos} or later. */
     private record Commit(long index, long nanos) {}
 
-    /** The oldest first. */
+    /** The commit times of the entries that some learner lacks, the oldest first. */
     private final ArrayList<Commit> commits = new ArrayList<>();
 
-    /** By learner: the index up to which it is known to have the log. */
+    /** For each learner, the last index that it is known to have acknowledged. */
     private final Map<NodeId, Long> acknowledged = new HashMap<>(0);
 
     /**
-     * Call it after each step of the replica.
+     * Records the commit index and the learners' progress. Call it after each step of the replica.
      *
-     * @param learners none unless the replica is primary
+     * @param learners the group's learners; empty unless the replica is primary
      * @param matchOf the index that a learner has acknowledged; empty if that is not known now
      */
     synchronized void update(
@@ -71,7 +71,7 @@ final class LearnerLags {
         }
     }
 
-    /** Merges the two commits for which that causes the least error, relative to their age. */
+    /** Merges the two adjacent commits whose merging causes the smallest error in a lag, relative to their age. */
     private void mergeClosest(long now) {
         int best = 0;
         double leastError = Double.MAX_VALUE;

@@ -66,12 +66,19 @@ public final class LocalReplica {
      */
     public record SnapshotProgress(long fetched, long total) {}
 
-    /** How long reads wait for another primary after corruption was found. A primary transfer takes much less. */
+    /**
+     * After corruption was found on this node, reads wait this long for another replica to become primary. A primary
+     * transfer takes much less time.
+     */
     static final long CORRUPT_GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+    /** {@link #readFirst} begins no further read after this much time. */
     private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    /** As many as the ports have workers, so that only slow reads reach it. */
+    /**
+     * The maximum number of port threads that run Redis read commands on this replica at once. It equals the number of
+     * the ports' workers, so only slow reads reach the limit.
+     */
     private static final int MAX_CONCURRENT_COMMANDS =
             Math.max(2, Math.min(16, Runtime.getRuntime().availableProcessors()));
 
@@ -88,34 +95,40 @@ public final class LocalReplica {
     final WorkMemory writeMemory;
     final RemovalHistory removals;
     final HeapBudget heap;
-    /** An entry is added before the store applies it. */
+    /**
+     * This replica's part of the node's {@link LogCache}. An entry is added to it before the store applies the entry.
+     */
     final LogCache.Tail cachedEntries;
 
     final ElectionQueue.Ticket electionTicket;
 
-    /** Whether the binlog is being replayed for the first time. False once that has succeeded or failed. */
+    /** Whether the binlog is being replayed for the first time. False once that replay has succeeded or failed. */
     private volatile boolean isStarting = true;
 
-    /** The index of the binlog. It is set before the first status is published. */
+    /** Locates the retained entries in the binlog's rows. It is set before the first status is published. */
     volatile History history = new History();
-    /** The members that are away or lag behind a checkpoint, and the index after which they need entries. */
+    /**
+     * The members that are disconnected or lag behind the last checkpoint, each with the index after which it needs
+     * entries. {@link BinlogRetention} tries to keep those entries.
+     */
     volatile Map<NodeId, LogIndex> laggingPeers = Map.of();
 
     volatile ActorRef<ReplicaLog.Command> log;
-    /** Null while the binlog is being replayed, or after it failed. */
+    /** The Raft status after the last step. Null while the binlog is being replayed, or after the binlog has failed. */
     private volatile Status status;
     /**
-     * The sending time of the message on which the lease is based. If the machine has paused since then, the lease is
-     * invalid.
+     * When the lease began: the send time, by {@link #nowNanos}, of the message that a majority has acknowledged. If
+     * the machine has been suspended since then, the lease is invalid.
      */
     volatile long leasedSinceNanos = Long.MAX_VALUE;
     /**
-     * Whether this primary has proposed a split and not applied it yet. Its lease does not count meanwhile: the other
-     * replicas may learn of the commit first, and the child's voters have promised nothing.
+     * Whether this primary has proposed a split and not applied it yet. Its lease allows no reads meanwhile: the other
+     * replicas may learn of the commit first, and elect a primary for the child, because the child's voters have
+     * promised no lease.
      */
     volatile boolean isSplitting;
 
-    /** Whether the log takes the next batch before the earlier ones are committed. */
+    /** Whether {@link ReplicaLog} can evaluate another batch before the earlier entries are committed. */
     volatile boolean batchesMayOverlap;
 
     /** Decides whether it is worth proposing a batch that is not full before the earlier ones are committed. */
@@ -131,11 +144,11 @@ public final class LocalReplica {
 
     private final List<Runnable> progressListeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<Entry>> appliedListeners = new CopyOnWriteArrayList<>();
-    /** Null while no snapshot is being fetched. */
+    /** The progress of the incoming snapshot; null while no snapshot is being fetched. */
     volatile SnapshotProgress snapshotProgress;
     /** Whether the primary has offered a snapshot instead of entries, and nothing was applied or installed since. */
     volatile boolean awaitsSnapshot;
-    /** Slows down writes when the orchestrator asks for it. */
+    /** Slows down writes so that a learner can catch up, when the orchestrator asks for that. */
     final WriteThrottle throttle = new WriteThrottle();
     /** The time when the current primary transfer began, by {@link #nowNanos}; 0 if there is none. */
     volatile long transferSinceNanos;
@@ -145,7 +158,7 @@ public final class LocalReplica {
     /** Updated by {@link StatusPublisher}. */
     final LearnerLags learnerLags = new LearnerLags();
 
-    /** Set by {@link ExpirySweeper}. */
+    /** See {@link #expiryLagMillis()}. Set by {@link ExpirySweeper}. */
     volatile long expiryLagMillis;
 
     private final StalenessTracker staleness = new StalenessTracker();
@@ -196,10 +209,10 @@ public final class LocalReplica {
     }
 
     /**
-     * The next entries that a snapshot brings, so that watches and incremental backups can continue on the new replica.
-     * Does not block.
+     * Reads the next entries to send along with a snapshot, so that watches and incremental backups can continue on the
+     * new replica. Does not block.
      *
-     * @param after the last entry that the receiver has got; 0 if it has got none
+     * @param after the index of the last entry that the receiver has received; 0 for the first call of a transfer
      * @param snapshotBytes the approximate size of the snapshot's rows
      * @return about {@link History#CHUNK_BYTES} of consecutive entries; empty if no more follow
      */
@@ -211,19 +224,21 @@ public final class LocalReplica {
         return changes.oldestAfter(start, snapshot);
     }
 
-    /** Sends an input to Raft. It is dropped if the binlog is not open. */
+    /** Sends an input to Raft. The input is dropped if the {@link ReplicaLog} actor has stopped. */
     void decide(Input input) {
         log.tell(new ReplicaLog.Decide(input));
     }
 
-    /** @return the report on the group; empty unless this is its primary. The future may never complete */
+    /** @return the report on the group; empty unless this replica is the primary. The future may never complete */
     public CompletableFuture<Optional<PartitionReport>> report() {
         var response = new CompletableFuture<Optional<PartitionReport>>();
         log.tell(new ReplicaLog.Inspect(response));
         return response;
     }
 
-    /** @return the reason for declining the command; empty once it has started. The future may never complete */
+    /**
+     * @return the reason for declining the command; empty once the command has started. The future may never complete
+     */
     public CompletableFuture<Optional<Declined>> perform(ReplicaCommand command) {
         var response = new CompletableFuture<Optional<Declined>>();
         log.tell(new ReplicaLog.Perform(command, response));
@@ -276,7 +291,7 @@ public final class LocalReplica {
         return clock.nanos();
     }
 
-    /** The time that decides whether a key has expired. */
+    /** The current time in Unix milliseconds, by the clock that decides whether a key has expired. */
     public long nowMillis() {
         return clock.millis();
     }
@@ -287,8 +302,8 @@ public final class LocalReplica {
     }
 
     /**
-     * These listeners are called when entries were applied, and when the replica stops getting them or terminates. They
-     * must not block.
+     * These listeners are called when entries were applied, and when the replica stops receiving entries or terminates.
+     * They must not block.
      */
     List<Runnable> progressListeners() {
         return progressListeners;
@@ -317,7 +332,10 @@ public final class LocalReplica {
         return node.coldReads();
     }
 
-    /** Makes the trials that find the rows of requests, as of now. */
+    /**
+     * Returns a factory for trial runs of requests, which find out which rows the requests read. The trials use the
+     * current apply state and time.
+     */
     Trials trials() {
         return new Trials(store.applyState(), announcesExpired(), nowMillis(), clock::nanos);
     }
@@ -345,7 +363,7 @@ public final class LocalReplica {
         return Optional.ofNullable(snapshotProgress);
     }
 
-    /** The learner for which this primary slows down writes. */
+    /** The learner for which this primary slows down writes; empty if writes are not throttled. */
     public Optional<NodeId> slowedFor() {
         return throttle.learner(status(), nowNanos());
     }
@@ -382,7 +400,7 @@ public final class LocalReplica {
         return store.applyState().getAppliedIndex();
     }
 
-    /** The slots that the store owns. */
+    /** The hash slots that this replica owns according to its store. During a split, the topology may differ. */
     SlotRange slots() {
         return SlotRanges.of(store.applyState());
     }
@@ -392,7 +410,10 @@ public final class LocalReplica {
         staleness.offer(index, sentNanos, appliedIndex());
     }
 
-    /** Whether this replica's log has all entries that a session has seen, so that they only have to be applied. */
+    /**
+     * Whether this replica's log has all entries that a read session has seen, so that the read only has to wait until
+     * they are applied. False on the primary, and for other read levels.
+     */
     public boolean isAboutToReach(ReadLevel level) {
         var now = status;
         return level instanceof ReadLevel.Session session
@@ -405,19 +426,22 @@ public final class LocalReplica {
     }
 
     /**
-     * The level to check after a router has chosen this replica. The router has found no better one, so an eventual read
-     * takes whatever was applied, even if the replica is not in its group.
+     * The read level to enforce once a router has sent a read to this replica. The router has found no better replica,
+     * so an eventual read without a staleness bound is served from whatever was applied, even if this replica is not a
+     * member of its group.
      */
     ReadLevel asChosen(ReadLevel level) {
         return ReadLevel.EVENTUAL.equals(level) && hasApplied() ? new ReadLevel.Session(0) : level;
     }
 
     /**
-     * Reads on a thread of the ports; empty if this replica may not serve the read now, or if too many of these threads are
-     * running its commands. The read then waits in the replica's queue, so slow reads cannot use up the threads.
+     * Serves a read on the calling thread, which belongs to a client port. Returns empty if this replica may not serve
+     * the read now, or if too many port threads are already running commands on it. The read then waits in the
+     * replica's queue, so slow reads cannot use up the port threads.
      *
-     * @param acceptsPart whether to read as {@link #readFirst} does
-     * @throws RowReader.NotCached if the read would wait for the disk. The replica's actor has its rows loaded
+     * @param acceptsPart whether the result may have only the first outcomes, as that of {@link #readFirst} may
+     * @throws RowReader.NotCached if the read would wait for the disk. The caller then sends the read to the replica's
+     *     actor, which loads its rows
      */
     public Optional<Reading> readUnlessBusy(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
         return coldReads()
@@ -440,17 +464,18 @@ public final class LocalReplica {
     }
 
     /**
-     * Reads keys if this replica may serve the read without asking other replicas; empty if it may not now.
+     * Reads keys, if this replica may serve the read without asking other replicas. Returns empty otherwise.
      *
-     * @throws io.aitta.kv.WrongPartition if it does not own all of them
+     * @throws io.aitta.kv.WrongPartition if this replica does not own all of the keys
      */
     public Optional<Reading> read(List<GetOperation> gets, ReadLevel level) {
         return readChecked(level, permission -> readApplied(gets, permission), unused -> {});
     }
 
     /**
-     * Like {@link #read(List, ReadLevel)}, but leaves out the last reads if the first are slow or large. Otherwise a
-     * pipeline of ZCOUNT would keep other clients waiting, and one of XRANGE would fill the heap.
+     * Like {@link #read(List, ReadLevel)}, but serves only a prefix of the reads, at least one, if they are slow or
+     * their results are large. Otherwise a pipeline of ZCOUNT commands would keep other clients waiting, and a pipeline
+     * of XRANGE commands would fill the heap.
      */
     public Optional<Reading> readFirst(List<GetOperation> gets, ReadLevel level) {
         return gets.stream().allMatch(Queries::needsOnlyValue)
@@ -486,7 +511,7 @@ public final class LocalReplica {
      * could have expired.
      *
      * @param reading reads the data; its argument tells whether the leader lease is valid
-     * @param otherwise receives a result that must not be used, for example to close it
+     * @param otherwise receives the result if the second check fails, for example to close it
      */
     public <T> Optional<T> read(ReadLevel level, Function<Boolean, T> reading, Consumer<T> otherwise) {
         return readChecked(level, permission -> reading.apply(permission.isLease), otherwise);
@@ -505,8 +530,8 @@ public final class LocalReplica {
     }
 
     /**
-     * Whether this node has corrupt data, and another replica can serve reads now or soon. If none can, this one serves what it
-     * can still read: checksums keep it from returning wrong values.
+     * Whether this node has corrupt data, and another replica can serve reads now or soon. If no other replica can,
+     * this replica serves what it can still read: checksums keep it from returning wrong values.
      */
     public boolean leavesReadsToPeers() {
         Long since = node.corruptSinceNanos;
@@ -543,11 +568,14 @@ public final class LocalReplica {
         return new Permission(true, isStillLeased).read(reading, otherwise);
     }
 
-    /** The reason why a read may be served. It must still hold once the read has the state of the store that it returns. */
+    /**
+     * The condition under which a read is served: a valid lease, or data that is fresh enough. The condition must still
+     * hold after the read has taken its snapshot of the store.
+     */
     private static final class Permission {
         final boolean isLease;
         private final BooleanSupplier holds;
-        /** Null until it was checked again. */
+        /** The result of {@link #recheck}; null if that was not called. */
         private Boolean hasHeld;
 
         Permission(boolean isLease, BooleanSupplier holds) {
@@ -555,7 +583,10 @@ public final class LocalReplica {
             this.holds = holds;
         }
 
-        /** A read that has its snapshot calls this at once, because it may take longer than a lease. */
+        /**
+         * Checks the condition again. A read calls this as soon as it has its snapshot of the store, because the rest
+         * of the read may outlast the lease.
+         */
         void recheck() {
             hasHeld = holds.getAsBoolean();
         }
@@ -571,8 +602,9 @@ public final class LocalReplica {
     }
 
     /**
-     * Whether a session has seen the index of a FAST write that is in this log and not applied yet. If the write was
-     * lost with an earlier primary, the log may end before its index.
+     * Whether a read must wait because its read session has seen the index of a FAST write that is in this log, but not
+     * applied yet. If that write was lost with an earlier primary, the log may end before its index, and the read does
+     * not wait.
      */
     private boolean isAboutToApply(ReadLevel level, Status now) {
         return level instanceof ReadLevel.Session session
@@ -628,7 +660,7 @@ public final class LocalReplica {
         return new Reading(outcomes, newestIndex(), permission.isLease);
     }
 
-    /** After a read: no value that it has seen is newer than the log entry at this index. */
+    /** An upper bound for the log index of the data that a read has seen. Call it after the read. */
     public long newestIndex() {
         return Math.max(applying, appliedIndex());
     }

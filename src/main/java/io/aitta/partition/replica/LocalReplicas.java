@@ -51,7 +51,7 @@ public final class LocalReplicas {
 
     private final HeapBudget heap;
 
-    /** For the large entries of all primaries. */
+    /** The heap budget that all primaries of this node share for evaluating large writes. */
     final WorkMemory writeMemory;
 
     final LogCache logCache;
@@ -65,13 +65,13 @@ public final class LocalReplicas {
 
     final ElectionQueue elections = new ElectionQueue();
 
-    /** Maintained by {@link ReplicaHost}. */
+    /** See {@link #queuedReplays()}. Maintained by {@link ReplicaHost}. */
     volatile int queuedReplays;
 
     private final WritePacer pacer = new WritePacer();
     private final Corruption corruption = new Corruption();
 
-    /** When corruption was found, by {@link #clock}; null if none was. */
+    /** When corrupt data was found on this node, in monotonic nanoseconds of {@link #clock}; null if none was found. */
     volatile Long corruptSinceNanos;
 
     private volatile boolean suspended;
@@ -79,15 +79,20 @@ public final class LocalReplicas {
     /** Whether a replica has found, since this process started, that the disk was restored to an earlier state. */
     volatile boolean isDiskRestored;
 
-    /** Called when a split or a snapshot has changed the slots of a replica, so that others may be able to start. */
+    /**
+     * Called when a split or a snapshot has changed the slots of a replica, because a child partition that waits for
+     * those slots may now be able to start.
+     */
     volatile Runnable onSlotsChanged = () -> {};
 
     volatile PublicationHandler publications = PublicationHandler.NONE;
 
-    /** Sets nothing aside until the node has a store. */
+    /** Until {@link #setColdReads} is called, this is a placeholder that never considers the disk slow. */
     private volatile ColdReads coldReads = new ColdReads(new DiskLatency(), 1);
 
-    /** 0 until the node has a topology. */
+    /**
+     * The cluster version in the topology, which decides which features may be used; 0 until the node has a topology.
+     */
     volatile int clusterVersion;
 
     volatile Set<String> tablesAnnouncingExpired = Set.of();
@@ -95,7 +100,7 @@ public final class LocalReplicas {
     /** When the last backup began, in Unix milliseconds; 0 if there was none. */
     volatile long lastBackupMillis;
 
-    /** Set by {@link BinlogRetention}. */
+    /** See {@link #retention()}. Set by {@link BinlogRetention}. */
     volatile RetentionReport retention = RetentionReport.getDefaultInstance();
 
     final CatchUpBudget catchUp = new CatchUpBudget();
@@ -166,7 +171,7 @@ public final class LocalReplicas {
         clusterVersion = version;
     }
 
-    /** @param tables the names of those that publish the keyspace event {@code expired} */
+    /** @param tables the names of the tables that publish the keyspace event {@code expired} */
     public void setTablesAnnouncingExpired(Set<String> tables) {
         tablesAnnouncingExpired = Set.copyOf(tables);
     }
@@ -176,12 +181,15 @@ public final class LocalReplicas {
         return clock;
     }
 
-    /** @param startedMillis when the last backup began, in Unix milliseconds. The binlogs retain later entries longest */
+    /**
+     * @param startedMillis when the last backup began, in Unix milliseconds. The next incremental backup needs the
+     *     entries since then, so the binlogs try to retain them
+     */
     public void setLastBackup(long startedMillis) {
         lastBackupMillis = startedMillis;
     }
 
-    /** The use of the disk space for binlogs at the last checkpoint; all zero before the first. */
+    /** How the binlogs used their disk budget at the last checkpoint; all zero before the first checkpoint. */
     public RetentionReport retention() {
         return retention;
     }
@@ -279,9 +287,10 @@ public final class LocalReplicas {
     }
 
     /**
-     * Partitions with data left by an earlier process, where the node cannot tell whether they were moving to or from
-     * it. The data is kept until the topology assigns the partition to this node again. Maintained by
-     * {@link ReplicaHost}.
+     * Partitions whose data was found on disk at startup while the node had no topology, for example because its
+     * topology file was lost. The node cannot tell whether such a replica was moving to it or away from it, so the data
+     * is not removed as belonging elsewhere. A partition leaves this set when the topology assigns it to this node
+     * again, or when its data is removed. Maintained by {@link ReplicaHost}.
      */
     public Set<PartitionId> unsure() {
         return unsure;
@@ -299,12 +308,12 @@ public final class LocalReplicas {
         }
     }
 
-    /** Called with every partition whose replica here is stopped. */
+    /** Registers a listener that is called with the partition id whenever a replica on this node stops. */
     public void onRemoved(Consumer<PartitionId> listener) {
         removedListeners.add(listener);
     }
 
-    /** Called with every node that can no longer be reached. */
+    /** Registers a listener that is called whenever another node becomes unreachable. */
     public void onLost(Consumer<NodeId> listener) {
         lostListeners.add(listener);
     }

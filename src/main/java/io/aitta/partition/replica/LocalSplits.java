@@ -24,7 +24,7 @@ record LocalSplits(ReplicaContext node) {
         return applied.getForkIndex() > 0 && applied.getForkIndex() == applied.getAppliedIndex();
     }
 
-    /** Empty if the partition was created with its table, or is not known. */
+    /** The partition from which this partition was split; empty if it was created with its table, or is not known. */
     Optional<PartitionInfo> parentOf(PartitionId id) {
         return find(id).map(PartitionInfo::message)
                 .filter(child -> child.hasParent())
@@ -38,8 +38,9 @@ record LocalSplits(ReplicaContext node) {
     }
 
     /**
-     * The next split of a partition that owns more slots than the topology gives it. Cheap if there is none. The child
-     * also gets the slots of its own children, and passes them on.
+     * The next split to append to a partition's log; empty unless the partition owns more slots than the topology gives
+     * it. The check is cheap if no split is due. The child also gets the slots of its own future children, and passes
+     * them on by later splits.
      */
     Optional<Split> due(PartitionId id, SlotRange owned) {
         return find(id).filter(wanted -> wanted.slots().last() < owned.last())
@@ -54,9 +55,13 @@ record LocalSplits(ReplicaContext node) {
                         .build());
     }
 
-    /** Whether a replica may start. If it has no data, it waits as long as a split on this node may still bring them. */
+    /**
+     * Whether a replica may start. A replica without data must wait as long as a split of an ancestor on this node may
+     * still create its data.
+     */
     boolean mayStart(PartitionId id) {
-        // From the oldest ancestor to the child, because splits may pass the slots on meanwhile.
+        // Check the oldest ancestor first and the child's own data last, because concurrent splits pass the slots on in
+        // that direction.
         boolean isOwnedByAncestor =
                 find(id).filter(child -> isOwnedByAncestor(id, child.slots())).isPresent();
         return stored(id).isPresent() ? holdersOfOriginal(id).isEmpty() : !isOwnedByAncestor;
@@ -77,15 +82,22 @@ record LocalSplits(ReplicaContext node) {
                 .orElseGet(() -> ancestor.voters().contains(node.self()));
     }
 
-    /** Whether a repeated split has created this replica, although a node with the original child is alive. */
+    /**
+     * Whether this node's replica is a duplicate, created by a split that was repeated after a forced recovery, while a
+     * node with the original child is reachable. See {@link #holdersOfOriginal}.
+     */
     boolean isDuplicate(PartitionId id) {
         return node.replicas().get(id) == null && holdersOfOriginal(id).stream().anyMatch(node::reaches);
     }
 
     /**
-     * A parent that was recovered by force from before a split repeats it. The child would be a second Raft group with
-     * the same id, so it waits until the other holders of the first one are declared lost too. It is recognized by its
-     * term: a child's own primaries have later terms than its split entry.
+     * If this node's replica of a child is a duplicate, returns the nodes that hold the original child; otherwise an
+     * empty list.
+     *
+     * <p>A parent that was recovered by force to a state before a split repeats that split. The new child would be a
+     * second Raft group with the same id, so it waits until the holders of the original child are declared lost too. A
+     * duplicate is recognized by its term. The primaries of a child have later terms than its split entry, so if the
+     * term in the topology is not later than this replica's split entry, the topology describes another group.
      */
     private List<NodeId> holdersOfOriginal(PartitionId id) {
         var applied = stored(id).filter(LocalSplits::isNewChild).orElse(null);

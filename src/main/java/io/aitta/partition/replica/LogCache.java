@@ -18,7 +18,10 @@ final class LogCache {
     /** The approximate memory that an entry needs here, apart from its data. */
     private static final int ENTRY_OVERHEAD_BYTES = 128;
 
-    /** Readers that keep up need few entries. More of them would only make garbage collections longer. */
+    /**
+     * The maximum bytes that are cached for one replica. Readers that keep up need few entries, and more entries would
+     * only make garbage collections longer.
+     */
     private static final int MAX_TAIL_BYTES = 2 << 20;
 
     private final HeapPool pool;
@@ -40,7 +43,10 @@ final class LogCache {
         private final TreeMap<Long, Entry> entries = new TreeMap<>();
         private final HeapPool.Charge charge = pool.newCharge();
 
-        /** Adds the entry that follows the last one, or any entry after {@link #clear}. */
+        /**
+         * Appends an entry, which must directly follow the last cached entry. After {@link #clear}, it may have any
+         * index.
+         */
         void add(Entry entry) {
             synchronized (LogCache.this) {
                 entries.put(entry.index().value(), entry);
@@ -73,8 +79,8 @@ final class LogCache {
         }
 
         /**
-         * The entries in an inclusive range of indexes: as many as fit into {@code maxBytes}, but at least one. Empty if
-         * the first is not cached.
+         * The entries in an inclusive range of indexes: as many as fit into {@code maxBytes}, but at least one. Empty
+         * if entry {@code from} is not cached.
          */
         List<Entry> read(long from, long to, long maxBytes) {
             synchronized (LogCache.this) {

@@ -12,9 +12,9 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /**
- * The open scans of a node. Each scan has a snapshot of a replica ({@link Snapshot}), which uses disk space while it is open. So
- * the number of snapshots is limited: a new one replaces the one that was unused for longest, and a snapshot that is unused for a
- * while is closed. A snapshot has one user at a time. Thread-safe.
+ * The open scans of a node. Each scan has a snapshot of a replica ({@link Snapshot}), which uses disk space while it is
+ * open. So the number of snapshots is limited: a new snapshot replaces the least recently used snapshot, and a snapshot
+ * that is unused for a while is closed. A snapshot has one user at a time. Thread-safe.
  *
  * <p>After the last page, a snapshot is kept a little longer, in case the client asks for that page again. Such snapshots are
  * replaced first.
@@ -23,16 +23,22 @@ final class OpenScans {
     /** How long a snapshot is kept after the last page, so that a client can ask for a lost page again. */
     static final Duration KEEP_FINISHED = Duration.ofSeconds(5);
 
-    /** The snapshot of a scan, or the slot that is reserved for it. Its user must release or close it. */
+    /**
+     * The snapshot of a scan, or a reservation for a snapshot that is not open yet. Its current user must give it back
+     * or close it.
+     */
     static final class Snapshot {
         private final long number;
         private final PartitionId partition;
-        /** Null until its user has opened it. Only the current user accesses it. */
+        /**
+         * The store's view; null until the first user has opened it, and after it is closed. Only the current user
+         * accesses it.
+         */
         private ReplicaStore.View view;
 
         private boolean inUse = true;
-        /** The snapshot was removed while in use. Its current user closes it. */
-        private boolean over;
+        /** Whether the snapshot was removed while it was in use. It is then closed when its user gives it back. */
+        private boolean isRemoved;
 
         /** Whether the last page of the scan was read. */
         private boolean finished;
@@ -59,10 +65,13 @@ final class OpenScans {
 
     /** The result of a request for a snapshot. */
     sealed interface Taken {
-        /** The caller has the snapshot now, and must release or close it. */
-        record Yours(Snapshot snapshot) implements Taken {}
+        /** The caller now has exclusive use of the snapshot, and must give it back or close it. */
+        record Acquired(Snapshot snapshot) implements Taken {}
 
-        /** The requested snapshot is in use. For a new one: the limit is reached, because all snapshots are in use. */
+        /**
+         * The requested snapshot is in use. If a new snapshot was requested: the limit is reached, and no snapshot can
+         * be replaced because all are in use.
+         */
         enum InUse implements Taken {
             INSTANCE
         }
@@ -78,7 +87,10 @@ final class OpenScans {
     private final LongSupplier nanoTime;
     /** The snapshots by number. Among those that are not in use, the one that was unused for longest is first. */
     private final Map<Long, Snapshot> snapshots = new LinkedHashMap<>();
-    /** Starts at random, so that snapshots of an earlier process are not mistaken for new ones. */
+    /**
+     * The number of the newest snapshot. Numbers start at a random value, so that a cursor from an earlier process does
+     * not name a snapshot of this process.
+     */
     private long lastNumber = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
     OpenScans(int max, Duration keep, LongSupplier nanoTime) {
@@ -99,11 +111,11 @@ final class OpenScans {
         }
         var snapshot = new Snapshot(++lastNumber, partition);
         snapshots.put(snapshot.number, snapshot);
-        return new Taken.Yours(snapshot);
+        return new Taken.Acquired(snapshot);
     }
 
-    /** Takes a snapshot that was released. */
-    synchronized Taken take(long number, PartitionId partition) {
+    /** Acquires an existing snapshot by its number, for example for the next page of its scan. */
+    synchronized Taken acquire(long number, PartitionId partition) {
         var snapshot = snapshots.get(number);
         if (snapshot == null || !snapshot.partition.equals(partition)) {
             return Taken.Gone.INSTANCE;
@@ -112,16 +124,16 @@ final class OpenScans {
             return Taken.InUse.INSTANCE;
         }
         snapshot.inUse = true;
-        return new Taken.Yours(snapshot);
+        return new Taken.Acquired(snapshot);
     }
 
-    /** Releases a snapshot, so that it can be taken again later. */
+    /** Gives a snapshot back after a page, so that it can be acquired again for the next page. */
     synchronized void giveBack(Snapshot snapshot) {
         snapshot.finished = false;
         keep(snapshot, keepNanos);
     }
 
-    /** Releases a snapshot after its last page. It is kept for a short time. */
+    /** Gives a snapshot back after its last page. It is kept for a short time. */
     synchronized void finish(Snapshot snapshot) {
         snapshot.finished = true;
         keep(snapshot, Math.min(keepNanos, KEEP_FINISHED.toNanos()));
@@ -129,7 +141,7 @@ final class OpenScans {
 
     private void keep(Snapshot snapshot, long nanos) {
         snapshot.inUse = false;
-        if (snapshot.over) {
+        if (snapshot.isRemoved) {
             close(snapshot);
         } else {
             snapshot.keptUntilNanos = nanoTime.getAsLong() + nanos;
@@ -144,7 +156,7 @@ final class OpenScans {
         close(snapshot);
     }
 
-    /** Closes a snapshot by its number, if it exists. If it is in use, it is closed when it is released. */
+    /** Closes a snapshot by its number, if it exists. If it is in use, it is closed when its user gives it back. */
     synchronized void release(long number, PartitionId partition) {
         endAll(snapshot -> snapshot.number == number && snapshot.partition.equals(partition));
     }
@@ -171,7 +183,7 @@ final class OpenScans {
             if (which.test(snapshot)) {
                 snapshots.remove(snapshot.number);
                 if (snapshot.inUse) {
-                    snapshot.over = true;
+                    snapshot.isRemoved = true;
                 } else {
                     close(snapshot);
                 }

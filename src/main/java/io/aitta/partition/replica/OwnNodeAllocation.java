@@ -15,7 +15,7 @@ import scala.concurrent.Future;
 
 /**
  * Allocates each node's shard to that node, and never moves it, because a replica's data is on its node. While the node
- * is down there is no response, and Cluster Sharding retries.
+ * is down, the allocation never completes, and Cluster Sharding retries.
  */
 final class OwnNodeAllocation extends ShardCoordinator.AbstractShardAllocationStrategy {
     private final ActorSystem<?> system;

@@ -39,13 +39,20 @@ public interface PartitionAccess {
         /** Linearizable: from the primary, under its lease. */
         record Strong() implements ReadLevel {}
 
-        /** From any replica that has applied the log up to {@code index}; the primary is asked if none has in time. */
+        /**
+         * From any replica that has applied the log up to {@code index}; the primary is asked if no replica gets there
+         * in time. This is session consistency: {@code index} is the highest log index that the client's read session
+         * has seen.
+         */
         record Session(long index) implements ReadLevel {}
 
         /** @param maxStalenessMillis the read sees everything that was committed at least this long ago; 0: no limit */
         record Eventual(long maxStalenessMillis) implements ReadLevel {}
 
-        /** For watches: from any replica that has applied the log up to {@code index} and gets new entries, or the primary. */
+        /**
+         * For watches: from any replica that has applied the log up to {@code index} and gets new entries, or else from
+         * the primary.
+         */
         record Live(long index) implements ReadLevel {}
     }
 
@@ -123,13 +130,13 @@ public interface PartitionAccess {
         }
     }
 
-    /** A possible response to every request: nothing was done, for this reason. */
+    /** The response to a request of any kind that has had no effect, with the reason. */
     record Rejection(ErrorReason reason, String message)
             implements WriteReply, GetReply, ScanReply, ChangesReply, CountReply {
         /**
          * The rejection when too few nodes can be reached.
          *
-         * @param stalled those of the nodes whose disks hang
+         * @param stalled the unreachable nodes whose disks hang; may be empty
          * @param message says which nodes are missing
          */
         public static Rejection unreachable(List<NodeId> stalled, String message) {
@@ -140,14 +147,17 @@ public interface PartitionAccess {
     }
 
     /**
-     * An operation, and where it goes.
+     * A write operation, with the information that is needed to route it.
      *
-     * @param partition the one that the caller expects to own the slots. The write follows its slots if they have moved
-     * @param slots null: it is for this partition, whatever that owns
-     * @param isDivisible whether each partition that owns some of the slots gets the operation. Otherwise it is rejected with
-     *     CROSS_SLOT if there are several
+     * @param partition the partition that the caller expects to own the slots. If a split has moved the slots, the
+     *     write is routed to their new owner
+     * @param slots the hash slots of the operation's keys; null if the operation is for {@code partition} itself,
+     *     whichever slots that owns
+     * @param isDivisible whether each partition that owns some of the slots gets the operation. If false, the write is
+     *     rejected with CROSS_SLOT if its slots belong to several partitions
      * @param operation a serialized {@code aitta.record.v1.Operation}; the caller has checked its size, and must not change it
-     * @param connection any number. A write that waits for the disk holds up only the later writes with the same number
+     * @param connection identifies the client connection; any number will do. A write that waits for the disk holds up
+     *     only the later writes with the same number
      * @param hasScript whether the operation runs a script, which may take longer than its deadline:
      *     see {@link io.aitta.kv.TimeLimit}
      */
@@ -158,7 +168,7 @@ public interface PartitionAccess {
             byte[] operation,
             int connection,
             boolean hasScript) {
-        /** A write of the node itself. These have the connection 0. */
+        /** A write that the node itself makes, not a client. Such writes have connection number 0. */
         public Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation) {
             this(partition, slots, isDivisible, operation, 0, false);
         }
@@ -171,7 +181,7 @@ public interface PartitionAccess {
             return new Write(partition, slots, isDivisible, operation, connection, true);
         }
 
-        /** @param slot that of the operation's keys; negative if they have several */
+        /** @param slot the hash slot of the operation's keys; negative if the keys are in several slots */
         public static Write toKeys(PartitionId partition, int slot, byte[] operation) {
             return new Write(partition, slot < 0 ? SlotRange.ALL : new SlotRange(slot, slot), false, operation);
         }
@@ -184,42 +194,47 @@ public interface PartitionAccess {
             return new Write(partition, null, false, operation);
         }
 
-        /** The sum of the weights of its responses. */
+        /**
+         * The total {@link Response#weight} of all responses to this write: its number of slots if it is divisible, and
+         * otherwise 1. A caller has all responses when their weights add up to this value.
+         */
         public int weight() {
             return isDivisible ? slots.last() - slots.first() + 1 : 1;
         }
     }
 
     /**
-     * What a partition has made of a write. A write that was divided gets several.
+     * One partition's response to a write. A write that was divided among several partitions gets several responses.
      *
-     * @param position that of the write in its call
-     * @param weight its share of {@link Write#weight}
+     * @param position the index of the write in the list that the caller passed
+     * @param weight the part of {@link Write#weight} that this response accounts for
      */
     record Response(int position, int weight, PartitionId partition, WriteReply reply) {}
 
-    /** A blocking command. */
+    /** The handle of a blocking Redis command in progress, such as BLPOP. */
     interface Wait {
-        /** Whether its first attempt has found nothing. */
+        /** Whether the command is blocked: its first attempt has found no data. */
         boolean hasBegun();
 
         /**
-         * Ends the wait. The response is then {@code Outcome.canceled}, or the result if it was served first.
+         * Ends the wait. The response is then {@code Outcome.canceled}, or the command's result if a write has served
+         * the command first.
          *
-         * @param deadlineNanos if the primary cannot be asked until then, the outcome is unknown
+         * @param deadlineNanos if the primary cannot be reached by this time, the outcome is unknown
          */
         void cancel(long deadlineNanos);
 
         /**
-         * Cancels the wait, and promises that its result has reached no client and never will. What a blocking pop has
-         * taken, or still takes, is then put back. May be called before or after the response, and more than once.
+         * Cancels the wait, and promises that its result has reached no client and never will. Any elements that a
+         * blocking pop has removed, or removes later, are then put back. May be called before or after the response,
+         * and more than once.
          *
          * @param deadlineNanos as for {@link #cancel}
          */
         void abandon(long deadlineNanos);
     }
 
-    /** The time by which keys expire, in milliseconds since 1970; not always that of this node's own clock. */
+    /** The current time for key expiry, in Unix milliseconds. It may differ from this node's own wall clock. */
     long nowMillis();
 
     /** {@link #nowMillis} in microseconds. */
@@ -233,16 +248,19 @@ public interface PartitionAccess {
     }
 
     /**
-     * Applies writes to one table, each by itself and at most once. The writes of a {@link Write#connection} to a slot take
-     * effect in the order of the calls, across failovers, primary transfers and splits. They are sent again until their
-     * deadline if necessary.
+     * Applies writes to one table. Each write is applied at most once, and the list as a whole is not atomic. The
+     * writes of a {@link Write#connection} to a slot take effect in the order of the calls, across failovers, primary
+     * transfers and splits. They are sent again until their deadline if necessary.
      *
-     * @param deadlineNanos on the clock of {@link System#nanoTime()}; the responses come shortly after it at the latest,
-     *     unless the caller is patient and its writes share a batch with {@linkplain Write#hasScript a script}
-     * @param isPatient for a caller that has no other writes to these partitions in progress, and no other node to try. Its
-     *     writes also wait while this node reaches no majority, and take turns with those of later calls. After each
-     *     turn, those that are left have the whole time until the deadline again. The call is a connection of its own
-     * @param observer called in any order, by any thread, also before this method returns; must not block
+     * @param deadlineNanos on the clock of {@link System#nanoTime()}. The responses come shortly after the deadline at
+     *     the latest, unless {@code isPatient} is set and the writes share a batch with
+     *     {@linkplain Write#hasScript a script}
+     * @param isPatient whether the writes keep waiting and being retried while this node reaches no majority, instead
+     *     of failing at once. It is for a caller that has no other writes to these partitions in progress, and no other
+     *     node to try. The call then counts as a connection of its own, and its writes take turns with the writes of
+     *     later calls. After each turn, the timeout starts again for the remaining writes
+     * @param observer receives the responses in any order, on any thread, possibly before this method returns; must not
+     *     block
      */
     void write(
             List<Write> writes,
@@ -251,7 +269,10 @@ public interface PartitionAccess {
             boolean isPatient,
             Consumer<Response> observer);
 
-    /** As above. Returns the responses in the order of their writes. */
+    /**
+     * Like {@link #write(List, Acknowledgement, long, boolean, Consumer)}, but collects all responses, and returns them
+     * in the order of their writes.
+     */
     default CompletionStage<List<Response>> writeAll(
             List<Write> writes, Acknowledgement acknowledgement, long deadlineNanos) {
         if (writes.isEmpty()) {
@@ -271,7 +292,7 @@ public interface PartitionAccess {
         return all;
     }
 
-    /** As above, for one operation on a given partition. */
+    /** Applies one operation to the given partition, whichever slots it owns, and returns the response. */
     default CompletionStage<WriteReply> write(
             PartitionId partition, byte[] operation, Acknowledgement acknowledgement, long deadlineNanos) {
         var reply = new CompletableFuture<WriteReply>();
@@ -285,18 +306,18 @@ public interface PartitionAccess {
     }
 
     /**
-     * Runs a blocking Redis command, in order with the writes. If it finds nothing, it waits at the primary, and through
-     * any outage, until a write serves it or it is canceled. If the response is an unknown outcome, and a pop later turns
-     * out to have taken elements, they are put back.
+     * Runs a blocking Redis command, in order with the writes. If the command finds no data, it waits at the primary
+     * until a write serves it or it is canceled. The wait survives any outage. If the response is an unknown outcome,
+     * and a pop later turns out to have taken elements, they are put back.
      *
-     * @param deadlineNanos for sending its first attempt
+     * @param deadlineNanos the deadline for sending the command's first attempt; it does not limit the wait
      * @param observer called once, by any thread; must not block
      */
     Wait await(Write command, long deadlineNanos, Consumer<WriteReply> observer);
 
     /**
-     * Reads values or runs read-only Redis commands in one partition, each at one point in time. Up to
-     * {@link io.aitta.common.SizeLimits#VALUES} bytes of plain values are all from the same one.
+     * Reads values or runs read-only Redis commands in one partition. Each get sees a single point in time. Plain
+     * values are all read at the same point in time, up to a total of {@link io.aitta.common.SizeLimits#VALUES} bytes.
      */
     CompletionStage<GetReply> get(PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos);
 
@@ -326,7 +347,7 @@ public interface PartitionAccess {
      * @param after the key after which to continue; null: start at the beginning of the span
      * @param maxRows at least 1
      * @param snapshot names the snapshot of the previous page; empty: take a new snapshot
-     * @param relaxed continue with a newer snapshot if that of the previous page is closed
+     * @param relaxed continue with a newer snapshot if the snapshot of the previous page is closed
      * @param everything return all rows, as {@link ReplicaStore.View#everything} does; {@code after} is then the {@code next}
      *     of the previous page, tag and {@code keysOnly} are ignored, and the snapshot may lack slots of the selection
      */
@@ -356,7 +377,8 @@ public interface PartitionAccess {
          * @param snapshot names the snapshot, for the next page
          * @param index the log index of the snapshot
          * @param term the term of the entry at that index
-         * @param timestampMillis when the newest data in the snapshot was ordered, on the primary's clock
+         * @param timestampMillis the timestamp that the primary gave the newest write in the snapshot, in Unix
+         *     milliseconds
          * @param slots the slots that the partition owns in the snapshot
          */
         record Page(
@@ -364,21 +386,29 @@ public interface PartitionAccess {
                 implements ScanReply {}
     }
 
-    /** Reads a page of a scan. The read level only matters for the first page, because the others use the same snapshot. */
+    /**
+     * Reads a page of a scan. The read level only matters for the first page, because later pages use the same
+     * snapshot.
+     */
     CompletionStage<ScanReply> scan(PartitionId partition, ScanQuery query, ReadLevel level, long deadlineNanos);
 
     sealed interface ChangesReply extends BulkReply {
         /**
-         * @param changes the changes; more follow if they were not searched up to {@code index}
+         * @param changes the changes that were found. More may follow if {@code changes.lookedAtTo()} is less than
+         *     {@code index}
          * @param index the index up to which the replica had applied the log
          * @param term the term of the entry at that index
-         * @param timestampMillis when the newest data at that index was ordered, on the primary's clock
-         * @param slots those that the partition owned at that index
+         * @param timestampMillis the timestamp that the primary gave the newest write up to that index, in Unix
+         *     milliseconds
+         * @param slots the slots that the partition owned at that index
          */
         record Page(ChangeLog.Changes changes, long index, long term, long timestampMillis, SlotRange slots)
                 implements ChangesReply {}
 
-        /** Only the changes after {@code oldestAfter} and up to {@code index} are retained, not the requested ones. */
+        /**
+         * The response if the requested changes are no longer retained, or to {@link Query.Changes#INDEX_ONLY}: the
+         * replica has the changes after {@code oldestAfter}, up to {@code index}.
+         */
         record Kept(long oldestAfter, long index, SlotRange slots) implements ChangesReply {}
     }
 

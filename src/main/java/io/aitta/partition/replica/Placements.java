@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 public interface Placements {
     /**
      * The partitions that have a replica on this node. Empty if the cluster knows this node's id with another data
-     * directory. That directory records votes that this node does not know, so this node must not vote.
+     * directory. The other directory records votes that this process does not know, so this node must not vote.
      *
      * @param node this node's own id
      */
@@ -30,8 +30,8 @@ public interface Placements {
     boolean isHeldBy(NodeId node, PartitionId partition);
 
     /**
-     * Whether this node knows which replicas it holds. Until then, only the partitions of the topology's own table are
-     * known.
+     * Whether this node knows which replicas it holds. Until then, only the partitions of {@code _meta}, the topology's
+     * own table, are known.
      */
     boolean isKnown(NodeId node);
 
@@ -56,7 +56,10 @@ public interface Placements {
                 .distinct();
     }
 
-    /** The {@link #holdersOf} a partition for a read that any replica may serve: those near a node first. */
+    /**
+     * The nodes that hold the partition, with the nodes nearest to {@code node} first. This is the order in which to
+     * try them for a read that any replica may serve.
+     */
     default List<NodeId> nearestHoldersOf(PartitionId partition, NodeId node) {
         return holdersOf(partition);
     }
@@ -67,12 +70,15 @@ public interface Placements {
     }
 
     /**
-     * The first members of the partition's group. Empty if this node, whose id is {@code node}, is not one of them,
-     * or has discarded its replica since.
+     * The membership with which the partition's Raft group is bootstrapped. Empty if this node, whose id is
+     * {@code node}, is not among those members, or has discarded its replica since.
      */
     Optional<Membership> initialVotersOf(PartitionId partition, NodeId node);
 
-    /** The slots that the partition had before its first entry: its own, and those that were split off since. */
+    /**
+     * The slots that the partition had before its first entry: its current slots, and the slots that were split off
+     * since.
+     */
     default SlotRange initialSlotsOf(PartitionId partition) {
         return SlotRange.ALL;
     }

@@ -49,7 +49,10 @@ public final class PrimaryTransfer {
                 .toList();
     }
 
-    /** Chosen at random, so that the load is spread, and a voter that lags does not block the transfer for long. */
+    /**
+     * Picks a healthy voter at random, so that the load is spread, and a voter that lags does not block the transfer
+     * for long. Empty if no other voter is healthy.
+     */
     private static Optional<NodeId> successor(NodeId self, LocalReplica replica, ClusterHealth health) {
         var healthy = replica.status().stream()
                 .flatMap(status -> status.membership().voters().stream())

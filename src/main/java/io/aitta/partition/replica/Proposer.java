@@ -40,14 +40,17 @@ class Proposer {
 
     static final Duration ASKED_LANES_INTERVAL = Duration.ofMillis(100);
 
-    /** The deadline of the write that serves waiters. If it is rejected, the next poll of any lane serves them. */
+    /**
+     * The timeout of the write that {@link #checkAskedLanes} sends to get blocked clients served. If that write is
+     * rejected, the next poll of any lane serves them.
+     */
     private static final long WAKE_UP_NANOS = Duration.ofSeconds(1).toNanos();
 
     /**
      * A write in a log entry.
      *
-     * @param sinceNanos when it began to wait for this entry
-     * @param outcomes those of its first operations
+     * @param sinceNanos when the write began to wait for this entry
+     * @param outcomes the outcomes of the operations that were evaluated, which are a prefix of the write's operations
      */
     record Evaluated(Replica.Write write, long sinceNanos, List<byte[]> outcomes) {
         void respond(long index, WriteStages stages) {
@@ -58,8 +61,8 @@ class Proposer {
     /**
      * A log entry and the writes in it.
      *
-     * @param entry null if there were only polls, and they have to wait
-     * @param rest the writes that were not begun
+     * @param entry the serialized effects; null if the batch had only polls, and there is nothing to tell them yet
+     * @param rest the writes that were not evaluated, because they did not fit into the entry
      * @param expiredKeys the number of expired keys that the entry removes
      */
     record Proposal(byte[] entry, List<Evaluated> writes, List<Replica.Write> rest, int expiredKeys) {}
@@ -76,7 +79,10 @@ class Proposer {
 
     private Term term;
 
-    /** The polls that wait for news, by lane. They end with the evaluator. */
+    /**
+     * The parked polls, by lane id. A lane polls the primary for the results of its blocked clients, and gets a
+     * response when there is a result. The polls are rejected when the evaluator is discarded.
+     */
     private final Map<ByteString, Poll> polls = new LinkedHashMap<>();
 
     Proposer(LocalReplica local, ReplicaLimits limits) {
@@ -87,8 +93,8 @@ class Proposer {
     }
 
     /**
-     * Whether a primary may evaluate. A new one must first apply its whole log, or it would miss the effects of those
-     * entries.
+     * Whether a primary may evaluate. A new primary must first apply its whole log, or its evaluator would miss the
+     * effects of the unapplied entries.
      */
     boolean mayEvaluate(Status status) {
         return evaluator != null || local.appliedIndex() == status.lastIndex().value();
@@ -99,7 +105,9 @@ class Proposer {
         return evaluator != null && evaluator.mayOverlap();
     }
 
-    /** Evaluates the first writes. The caller must append the entry to the log. */
+    /**
+     * Evaluates as many of the writes as fit into one log entry, in order. The caller must append the entry to the log.
+     */
     Proposal evaluate(List<Replica.Write> writes, int mostOperations, Status status) {
         long beginNanos = System.nanoTime();
         evaluatorFor(status)
@@ -141,7 +149,10 @@ class Proposer {
         return new Proposal(result.entry(), evaluated, rest, result.expiredKeys());
     }
 
-    /** Keeps a write if it is a poll. It replaces its lane's earlier one, which has timed out. */
+    /**
+     * Parks a write in {@link #polls} if it is a poll, and returns whether it was. The poll replaces the earlier poll
+     * of its lane, which has timed out.
+     */
     private boolean park(Replica.Write write) {
         var poll = write.stamp() != null
                 ? null
@@ -153,7 +164,7 @@ class Proposer {
         return poll != null;
     }
 
-    /** Called when a node may have died. If it has not, it registers its waiters again. */
+    /** Drops the blocked clients of a node that may have died. If the node is alive, it registers them again. */
     void forgetWaitersOf(NodeId node) {
         if (evaluator != null) {
             evaluator.forgetWaitersOf(node.value());
@@ -161,14 +172,18 @@ class Proposer {
         }
     }
 
-    /** Whether {@link #checkAskedLanes} must be called after {@link #ASKED_LANES_INTERVAL}. */
+    /**
+     * Whether the primary has asked a lane with blocked clients for a sign of life, and has no response yet. If so,
+     * {@link #checkAskedLanes} must be called after {@link #ASKED_LANES_INTERVAL}.
+     */
     boolean hasAskedLane() {
         return evaluator != null && evaluator.hasAskedLane();
     }
 
     /**
-     * Forgets the lanes that have not answered in time. If other waiters can be served now, an empty write makes the replica
-     * evaluate an entry for them.
+     * Drops the lanes that have not responded in time to the request for a sign of life. If the blocked clients of
+     * other lanes can be served now, it sends the replica a harmless write (the removal of at most one expired key), so
+     * that an entry is evaluated for them.
      */
     void checkAskedLanes() {
         if (evaluator == null) {
@@ -182,14 +197,14 @@ class Proposer {
         }
     }
 
-    /** Called when the log has stopped. */
+    /** Releases the evaluator's resources. Called when the {@link ReplicaLog} actor has stopped. */
     void close() {
         if (evaluator != null) {
             evaluator.close();
         }
     }
 
-    /** Called at each checkpoint. Frees the memory of the sessions if none was used since the last call. */
+    /** Called at each checkpoint. Frees the memory of the write sessions if none was used since the last call. */
     void evictIdleSessions() {
         if (evaluator != null) {
             evaluator.evictIdleSessions();
@@ -249,7 +264,7 @@ class Proposer {
         }
     }
 
-    /** Drops the pending effects of a primary that has stepped down: the next one may overwrite its entries. */
+    /** Drops the pending effects of a primary that has stepped down: the next primary may overwrite its entries. */
     void onStatus(Status status) {
         if (status.role() != Status.Role.PRIMARY || !status.term().equals(term)) {
             discardEvaluator();

@@ -8,7 +8,10 @@ import java.util.List;
 
 /** What a {@link Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
 public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release {
-    /** The {@link SnapshotId} of an open scan, whose node alone can serve the query. Empty: the read level decides. */
+    /**
+     * The {@link SnapshotId} of the open scan that this query continues. Only the node with that snapshot can serve the
+     * query. Empty if the query has no snapshot; the read level then decides which replicas may serve it.
+     */
     default String snapshot() {
         return "";
     }
@@ -26,10 +29,12 @@ public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.
      * @param longPoll whether a replica without such entries waits for one, for up to half the time until the deadline
      */
     record Changes(long after, KeySpan span, int maxBytes, boolean longPoll) implements Query {
-        /** Asks only for the range of changes that are retained. */
+        /**
+         * A value of {@code after} that asks for no changes, but only for the range of log indexes that is retained.
+         */
         public static final long INDEX_ONLY = -1;
     }
 
-    /** Closes a snapshot. The response is SCAN_EXPIRED, as for all later queries of it. */
+    /** Closes a snapshot. The response is SCAN_EXPIRED, as it is for all later queries that name this snapshot. */
     record Release(String snapshot) implements Query {}
 }

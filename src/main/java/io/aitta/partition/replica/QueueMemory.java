@@ -14,7 +14,10 @@ final class QueueMemory {
 
     private final HeapPool all;
 
-    /** Counts only the first {@link #SHORT_QUEUE_BYTES} of each queue. */
+    /**
+     * The part of the share that is reserved for short queues. It is charged only with the first
+     * {@link #SHORT_QUEUE_BYTES} of each queue.
+     */
     private final HeapPool reserve;
 
     QueueMemory(HeapPool all) {
@@ -37,7 +40,7 @@ final class QueueMemory {
             this.isEssential = isEssential;
         }
 
-        /** Whether the queue may take a write with which it has {@code queueBytes}. */
+        /** Whether the queue may accept a write that brings its total size to {@code queueBytes}. */
         boolean admits(long queueBytes) {
             return queueBytes <= SHORT_QUEUE_BYTES
                     ? isEssential || !all.isFull() || !reserve.isFull()

@@ -11,8 +11,9 @@ import java.util.function.BiConsumer;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
- * Carries out the effects of {@link RaftNode}'s steps: applies committed entries to the store, completes the writes that wait
- * for them, and fetches and installs snapshots. {@link ReplicaLog} decides when. Used only by the log's actor.
+ * Carries out the effects of {@link RaftNode}'s steps: applies committed entries to the store, completes the writes
+ * that wait for them, and fetches and installs snapshots. {@link ReplicaLog} decides when. Used only by the
+ * {@link ReplicaLog} actor.
  */
 final class RaftEffects {
     private final ActorContext<ReplicaLog.Command> context;
@@ -46,7 +47,10 @@ final class RaftEffects {
         this.logReader = logReader;
     }
 
-    /** The next entry that is accepted is a batch of writes, of this size. */
+    /**
+     * Announces that the next {@link Effect.Accepted} is for a batch of writes with this many bytes, and not for a
+     * membership change or a split.
+     */
     void expectBatch(int bytes) {
         proposedBytes = bytes;
     }
@@ -94,7 +98,7 @@ final class RaftEffects {
     }
 
     private void apply(Effect.Apply apply, BinlogState state) {
-        // A secondary's acknowledgement need not wait for its store.
+        // Send this round's messages first, so that a secondary's acknowledgement does not wait for the store.
         Round.beforeSlowStep();
         var owned = local.slots();
         for (var index = apply.from(); !index.isAfter(apply.to()); index = index.next()) {

@@ -25,12 +25,16 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Exchanges the messages of this node's replicas with other nodes. All messages of a {@link Round} for the same node
- * are sent as one. A message is delivered at most once, which is all that the replication protocol needs. Thread-safe.
+ * are sent as one batch. A message is delivered at most once, which is all that the replication protocol needs.
+ * Thread-safe.
  */
 public final class RaftTransport {
     private static final Logger LOG = LoggerFactory.getLogger(RaftTransport.class);
 
-    /** How long a large entry keeps others from being received, if its binlog has stopped or hangs. */
+    /**
+     * The longest time for which a received large entry holds back further bulk data while it waits to be persisted.
+     * The limit matters if the receiving replica's binlog has stopped or hangs.
+     */
     private static final long MAX_HOLD_MILLIS = 2_000;
 
     private final NodeId self;
@@ -136,7 +140,10 @@ public final class RaftTransport {
         nodes.get().stream().filter(node -> !node.equals(self)).forEach(node -> sendBatch(node, List.of()));
     }
 
-    /** Completes when the received entry is in the journal: a log responds to nothing while it persists. */
+    /**
+     * Completes when the received entry is in the journal. It asks the replica for a report, which is queued behind the
+     * entry: {@link ReplicaLog} handles no command while it persists.
+     */
     private CompletableFuture<?> persisted(MessageBatch batch) {
         var replica = replicas.get(batch.envelopes().get(0).partition());
         return replica == null

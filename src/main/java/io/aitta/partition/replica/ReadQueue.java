@@ -40,7 +40,7 @@ final class ReadQueue {
     private final PriorityQueue<Replica.Read> sessions =
             new PriorityQueue<>(Comparator.comparingLong(ReadQueue::sessionIndex));
 
-    /** The number of reads that are with the I/O threads. */
+    /** The number of reads whose rows the I/O threads are loading. */
     private final AtomicInteger loading = new AtomicInteger();
 
     ReadQueue(LocalReplica local, ReplicaContext context) {
@@ -62,7 +62,7 @@ final class ReadQueue {
     }
 
     /** Serves, rejects or queues an incoming read. */
-    void take(Replica.Read read) {
+    void onRead(Replica.Read read) {
         if (read.isLate(local.nowNanos())) {
             rejectLate(read);
             return;
@@ -117,7 +117,10 @@ final class ReadQueue {
         return forPrimary.isEmpty() ? 0 : forPrimary.peekFirst().hops();
     }
 
-    /** Lets session reads wait for the primary, because this replica is primary or makes no progress. */
+    /**
+     * Moves all session reads to {@link #forPrimary}, because this replica is the primary or will apply no more
+     * entries.
+     */
     void letSessionsWaitForPrimary() {
         forPrimary.addAll(sessions);
         sessions.clear();
@@ -175,7 +178,10 @@ final class ReadQueue {
         }
     }
 
-    /** Has the I/O threads load the rows of a read. The last of them serves it, and may wait for rows that were missed. */
+    /**
+     * Hands a read that has missed the caches to the I/O threads, which load its rows. The thread that finishes last
+     * serves the read, and waits for the disk if a row is still missing.
+     */
     private void setAside(Replica.Read read, Query.Keys keys, ReadLevel level) {
         if (loading.get() >= limits.queuedReads()) {
             read.reject(
@@ -200,7 +206,10 @@ final class ReadQueue {
         return found.isPresent();
     }
 
-    /** Returns the result of {@code serve}, or true if that has failed and the read was rejected. Thread-safe. */
+    /**
+     * Runs {@code serve} and returns its result. If it fails, rejects the read and returns true, because the read then
+     * has its response. Thread-safe.
+     */
     private boolean rejectingFailures(Replica.Read read, BooleanSupplier serve) {
         try {
             return serve.getAsBoolean();
@@ -217,7 +226,10 @@ final class ReadQueue {
         }
     }
 
-    /** The callbacks run on other threads, so they must not touch the queues. */
+    /**
+     * Starts a read in {@link BulkReads}, and returns whether it was started. The callbacks run on other threads, so
+     * they must not touch the queues.
+     */
     private boolean startBulk(Replica.Read read, ReadLevel level) {
         long freshIndex = local.read(ReadLevel.STRONG, leased -> local.newestIndex(), unused -> {})
                 .orElse(0L);
@@ -226,7 +238,10 @@ final class ReadQueue {
         return context.bulkReads().tryStart(local, read.query(), level, read.deadlineNanos(), then);
     }
 
-    /** Goes through the shard, because this replica may have stopped. */
+    /**
+     * Submits a read again, after the replica has lost the right to serve it. The read is sent through Cluster Sharding
+     * and not straight to the actor, because this replica may have stopped.
+     */
     private void requeue(Replica.Read read) {
         if (read.hops() < Replica.MAX_HOPS) {
             read.forward(context.refs().of(local.id(), local.node()));

@@ -35,9 +35,10 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * The entry point of one replica, an entity of Cluster Sharding. Its child {@link ReplicaLog} has the binlog and the protocol,
- * so requests need not wait for journal writes: {@link WaitingRequests} batches, serves and forwards them meanwhile. This class
- * starts and stops the log, and speaks for it when it has failed.
+ * The entry point of one replica, an entity of Cluster Sharding. Its child {@link ReplicaLog} has the binlog and the
+ * protocol, so requests need not wait for journal writes: {@link WaitingRequests} batches, serves and forwards them
+ * meanwhile. This class starts and stops the log, and if the log fails, responds to its writes in flight and tells the
+ * peers that this replica has resigned.
  *
  * <p>Its lifecycle ({@link ReplicaState}):
  *
@@ -62,7 +63,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * them.
      */
     sealed interface Request extends Command {
-        /** When it arrived at the first node, not counting its time in the network. */
+        /**
+         * When the request arrived at the node that the client sent it to. Time in the network between nodes does not
+         * count toward its age.
+         */
         long sinceNanos();
 
         long deadlineNanos();
@@ -72,7 +76,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         /** The number of times that the request has been forwarded. */
         int hops();
 
-        /** The number of the request at the node that sent it. */
+        /** The id by which the node that sent the request matches the response to it. */
         long correlation();
 
         /** Forwards the request to a replica of another node. */
@@ -82,18 +86,22 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             return deadlineNanos() - nowNanos <= 0;
         }
 
-        /** Responds that nothing was done. */
+        /** Responds with a rejection, which tells the sender that the request has had no effect. */
         default void reject(ErrorReason reason, String message) {
             replyTo().tell(new Settled(correlation(), new Rejection(reason, message)));
         }
     }
 
     /**
-     * A lane's batch, or its poll for the results of waiters. It stays whole, and gets one response.
+     * A lane's batch of operations, or a lane's poll for the results of its blocked clients. It is queued and forwarded
+     * as a unit, and gets one response.
      *
-     * @param stamp see {@link io.aitta.kv.Evaluator.Request}; may be null
-     * @param fast whether the response is sent as soon as the operations are in the log, unless one is rejected
-     * @param tags see {@link io.aitta.kv.Evaluator.Request}
+     * @param stamp the write session and sequence number that deduplicate a retry; null if the batch is never sent
+     *     again. See {@link io.aitta.kv.Evaluator.Request}
+     * @param fast whether the response is sent as soon as the operations are in the log, unless an operation is
+     *     rejected
+     * @param tags for each operation, its connection and whether it may be deferred; empty if no operation may be
+     *     deferred. See {@link io.aitta.kv.Deferral}
      */
     public record Write(
             long correlation,
@@ -187,11 +195,14 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         long correlation();
     }
 
-    /** The result of a read, which can be repeated. */
+    /**
+     * The result of a read. A read can be repeated, so an overloaded transport may replace this response by a
+     * rejection.
+     */
     sealed interface ReadResponse extends Response {}
 
     /**
-     * The outcomes of the first operations of a write, at least one. The others have had no effect.
+     * The outcomes of a prefix of a write's operations, at least one. The remaining operations have had no effect.
      *
      * @param stages how long each stage of the entry took, for slow writes; otherwise null
      */
@@ -199,7 +210,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             implements Response {}
 
     /**
-     * The outcomes of all reads, or of the first ones: see {@link LocalReplica#readFirst}.
+     * The outcomes of all reads, or of a prefix of them: see {@link LocalReplica#readFirst}.
      *
      * @param index the replica had applied the log up to this index or less
      * @param strong whether they were read by the primary under its lease
@@ -208,7 +219,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             implements ReadResponse {}
 
     /**
-     * The response to any other query.
+     * The response to a query that {@link BulkReads} serves: a scan, a count or a read of changes.
      *
      * @param freshIndex everything that was committed before the read began is at or below this index; 0 if not known
      */
@@ -216,7 +227,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
     /** The rows of a connection's deferred operations have been loaded. It may arrive before their {@link Written}. */
     public record Loaded(PartitionId partition, int connection) implements Response {
-        /** It completes no request. */
+        /** Always 0, because this message is a notification and not the response to a request. */
         @Override
         public long correlation() {
             return 0;
@@ -228,7 +239,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
     private static final Duration RESTART_MIN = Duration.ofSeconds(1);
     private static final Duration RESTART_MAX = Duration.ofSeconds(10);
-    /** The maximum number of hops. At least a quarter of a second passes before a request is rejected. */
+    /**
+     * A request is rejected after it has been forwarded this often. Most hops follow a pause, so that takes at least a
+     * quarter of a second.
+     */
     static final int MAX_HOPS = 16;
     /** How long a retired replica keeps forwarding requests from nodes with a stale topology. */
     private static final Duration LINGER = Duration.ofMillis(200);
@@ -411,7 +425,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         return this;
     }
 
-    /** Stops local reads, and returns the new value of {@link ReplicaState#resigned}. */
+    /** Clears the published status, which stops local reads. Returns the new value of {@link ReplicaState#resigned}. */
     private Optional<Status> withdraw() {
         var resigned = local.status()
                 .filter(status -> status.role() == Status.Role.PRIMARY)
@@ -445,8 +459,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * Retires the replica. Passivation is deferred until it is idle, because the shard buffers all requests from then
-     * on.
+     * Retires the replica. Passivation is deferred until the replica has lingered, because the shard buffers all
+     * requests to a passivating entity, so they would not be forwarded.
      */
     private Behavior<Command> onRetire() {
         return state instanceof Lingering ? this : stopFor(StopCause.RETIRE);
@@ -479,8 +493,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * Stops the log. A retiring replica first waits for its outstanding batch: it is rarely primary, so the writes are
-     * usually returned and can be forwarded.
+     * Stops the log. A retiring replica first waits for its outstanding batch: such a replica is rarely the primary, so
+     * the writes are usually returned and can be forwarded.
      */
     private Behavior<Command> stopLogIfDone() {
         if (state instanceof Stopping && !(state.isRetired() && requests.isProposing())) {
@@ -489,7 +503,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         return this;
     }
 
-    /** The log has stopped. */
+    /**
+     * Finishes stopping, now that the {@link ReplicaLog} actor has terminated. A retired replica lingers to forward
+     * requests.
+     */
     private Behavior<Command> onLogStopped(Stopping stopping) {
         // The replica may have become primary after it had been told to stop.
         var resigned = withdraw();

@@ -45,7 +45,7 @@ public record ReplicaContext(
         return new LocalSplits(this);
     }
 
-    /** Whether this is another node, and can be reached. */
+    /** Whether {@code node} is a reachable node other than this node. */
     boolean reaches(NodeId node) {
         return !node.equals(self) && health.isReachable(node);
     }
@@ -53,10 +53,10 @@ public record ReplicaContext(
     /**
      * Per-replica limits.
      *
-     * @param queuedWrites operations waiting for a replica
-     * @param queuedReads reads waiting for the lease or a primary
-     * @param batchOperations operations in one log entry
-     * @param batchBytes bytes of operations in one log entry; a larger operation gets its own entry
+     * @param queuedWrites the maximum number of operations that wait to be written to the log
+     * @param queuedReads the maximum number of reads that wait for the lease or a primary
+     * @param batchOperations the maximum number of operations in one log entry
+     * @param batchBytes the maximum bytes of operations in one log entry; a larger operation gets its own entry
      * @param executionTime how long one command, transaction or script may run
      */
     public record ReplicaLimits(

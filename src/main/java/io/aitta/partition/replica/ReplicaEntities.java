@@ -29,7 +29,7 @@ public final class ReplicaEntities {
     /** The messages that have arrived before the region was started, in order. Guarded by this. */
     private final List<ShardingEnvelope<Replica.Command>> early = new ArrayList<>();
 
-    /** Null until it was started. Guarded by this. */
+    /** This node's shard region; null until {@link #start} has been called. Guarded by this. */
     private ActorRef<ShardingEnvelope<Replica.Command>> region;
 
     public ReplicaEntities(ActorSystem<?> system, NodeId self) {
@@ -38,8 +38,9 @@ public final class ReplicaEntities {
     }
 
     /**
-     * Sends a message to an entity of this node, as soon as it hosts replicas. {@link RequestTransport} brings those of
-     * other nodes here, so no node has to ask the shard coordinator, whose node may be lost, for another's shard.
+     * Sends a message to a replica entity of this node. The message is buffered until the shard region has started.
+     * Requests from other nodes also arrive here, through {@link RequestTransport}. So no node has to ask the shard
+     * coordinator, whose node may be down, for the location of another node's shard.
      */
     public synchronized void tell(PartitionId partition, Replica.Command message) {
         var envelope = new ShardingEnvelope<>(entityId(partition, self), message);

@@ -24,10 +24,10 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * Starts and stops the replicas of this node as the topology demands. If a table was dropped or a replica was moved
  * away, the replica is stopped and its data is removed from the store and the binlog.
  *
- * <p>Only {@value #MAX_STARTING} replicas start at a time, so that {@code _meta} and the replicas that are already running
- * do not wait behind thousands of replays. {@code _meta} starts first. All nodes start the others in the same order, so
- * after a restart of the cluster, the first partitions have primaries while the last are being replayed. A request
- * starts its replica out of turn.
+ * <p>Only {@value #MAX_STARTING} replicas start at a time, so that {@code _meta} and the replicas that are already
+ * running do not wait behind thousands of replays. {@code _meta} starts first. All nodes start the other replicas in
+ * the same order, so after a restart of the cluster, the first partitions have primaries while the last are being
+ * replayed. A request starts its replica out of turn.
  *
  * <p>A removal that has started is always completed. The store records it before the first row is removed, so that it
  * continues after a crash. If the replica is assigned to this node again during the removal, it starts without data
@@ -41,7 +41,10 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     private static final Duration RETRY = Duration.ofSeconds(1);
 
-    /** Slightly more than the 50 recoveries that Pekko Persistence runs at a time. */
+    /**
+     * The maximum number of replicas that start at a time: slightly more than the 50 recoveries that Pekko Persistence
+     * runs concurrently.
+     */
     private static final int MAX_STARTING = 64;
 
     private static final Duration START_INTERVAL = Duration.ofMillis(20);
@@ -68,8 +71,9 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     private final TimerScheduler<Command> timers;
     private final Executor blocking;
     /**
-     * Partitions with data of an earlier process of this node, or with replicas that this process has started. The data
-     * of a failed replica must be removed too when the partition moves away.
+     * The partitions that may have data on this node: left by an earlier process, or from a replica that this process
+     * has started. A partition stays in the set if its replica fails, because that data must be removed too when the
+     * partition moves away.
      */
     private final Set<PartitionId> leftBehind = new HashSet<>();
 
@@ -91,8 +95,8 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     }
 
     /**
-     * Whether the store has data, but the journal has no binlog of this node. Replicas that are being removed need
-     * none.
+     * Whether the store has data, but the journal has no binlog of this node. The data of replicas that are being
+     * removed does not count, because they need no binlog.
      */
     public static boolean lacksAllBinlogs(NodeId self, Store store, Binlogs binlogs) {
         return binlogs.persistenceIds().stream().noneMatch(id -> id.startsWith(ReplicaLog.persistenceIdPrefix(self)))
@@ -161,7 +165,10 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 .build();
     }
 
-    /** The replicas are then being stopped. Waking them would delay the shutdown of Cluster Sharding. */
+    /**
+     * Whether the node is shutting down. Its replicas are then being stopped, and waking them would delay the shutdown
+     * of Cluster Sharding.
+     */
     private boolean isShuttingDown() {
         return CoordinatedShutdown.get(getContext().getSystem())
                 .getShutdownReason()
@@ -186,7 +193,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
             if (replicaContext.replicas().get(id) == null
                     && !replicaContext.replicas().leaving().contains(id)) {
                 missing = true;
-                // The first message may have been lost, or have come before the replica was allowed to start.
+                // The first WAKE may have been lost, or have come before the replica was allowed to start.
                 if (starting.contains(id)) {
                     wake(id);
                 } else {
@@ -196,7 +203,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         }
         startQueued();
         for (var id : present()) {
-            if (isToGo(id) && replicaContext.replicas().leaving().add(id)) {
+            if (mustBeRemoved(id) && replicaContext.replicas().leaving().add(id)) {
                 retire(id);
             }
         }
@@ -242,7 +249,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         return Set.copyOf(leftBehind);
     }
 
-    private boolean isToGo(PartitionId id) {
+    private boolean mustBeRemoved(PartitionId id) {
         return replicaContext.placements().isGone(id)
                 || replicaContext.splits().isDuplicate(id)
                 || replicaContext.placements().isElsewhere(replicaContext.self(), id) && !unsure.contains(id);
@@ -259,7 +266,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     }
 
     private Behavior<Command> onStopped(Stopped stopped) {
-        if (isToGo(stopped.id())) {
+        if (mustBeRemoved(stopped.id())) {
             return remove(stopped.id());
         }
         // The partition was assigned to this node again meanwhile, so the replica continues with its data.

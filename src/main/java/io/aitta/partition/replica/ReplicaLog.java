@@ -62,7 +62,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** The result of {@link io.aitta.health.ClusterHealth#isConnected} may have changed for the node. */
     record Reachability(NodeId node) implements Command {}
 
-    /** A data connection to the node has ended. That is the first sign of its death, well before {@link Reachability}. */
+    /**
+     * A data connection to the node has ended. That is the first sign that the node may have died, well before
+     * {@link Reachability}.
+     */
     record ConnectionLost(NodeId node) implements Command {}
 
     /** An input that only {@link RaftNode} handles. */
@@ -71,7 +74,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** A batch from the parent. The response is {@link Replica.Appended} or {@link Replica.Returned}. */
     record Propose(List<Replica.Write> writes, int mostOperations) implements Command {}
 
-    /** The topology may give this partition fewer slots than it owns. */
+    /**
+     * Makes a primary check whether the topology gives its partition fewer slots than it owns, and append a split if
+     * so.
+     */
     enum SplitIfDue implements Command {
         INSTANCE
     }
@@ -84,13 +90,15 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** Sent by the timer, and by {@link ElectionQueue}. See {@link Input.WakeUp}. */
     private record WakeUp(long dueNanos) implements Command {}
 
-    /** Asks for a report on the group; empty unless this is its primary. */
+    /** Asks for a report on the group; the response is empty unless this replica is the primary. */
     record Inspect(CompletableFuture<Optional<PartitionReport>> response) implements Command {}
 
     /** Asks for this replica's part of {@link RunningReplicas#ends}. */
     record ReportEnd(CompletableFuture<Map<PartitionId, ReplicaEnd>> response) implements Command {}
 
-    /** A command. The response is the reason for declining it, or empty once it has started. */
+    /**
+     * An admin command. The response is the reason for declining the command, or empty once the command has started.
+     */
     record Perform(ReplicaCommand adminCommand, CompletableFuture<Optional<Declined>> response) implements Command {}
 
     /** The entries that the store lacks were read from the journal, so the replica can start. */
@@ -106,18 +114,24 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     record Fetched(ActorRef<SnapshotFetcher.Command> by, Optional<SnapshotFetcher.Snapshot> snapshot)
             implements Command {}
 
-    /** A part of the history of the snapshot that is being fetched. The fetcher is told when it is durable. */
+    /**
+     * Asks to persist some of the entries that are sent along with the snapshot being fetched. The fetcher is told when
+     * they are durable.
+     */
     record KeepHistory(ActorRef<SnapshotFetcher.Command> by, BinlogEvent.HistoryFetched part) implements Command {}
 
     /**
      * The store was flushed after a snapshot was installed.
      *
-     * @param step the rest of the step of {@link RaftNode} that has installed it
+     * @param step the remaining work of the {@link RaftNode} step that installed the snapshot
      * @param failure null if the snapshot is durable
      */
     private record SnapshotFlushed(Ready step, Throwable failure) implements Command {}
 
-    /** Unless a log is RUNNING, it stashes all commands but the one that it waits for. */
+    /**
+     * The startup and snapshot phases of this actor. In every phase except RUNNING, it stashes all commands but the one
+     * that ends the phase.
+     */
     private enum Phase {
         /** The binlog is being replayed, and the entries that the store lacks are read. Ends with {@link Begin}. */
         RECOVERING,
@@ -131,7 +145,11 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         INSTALLING
     }
 
-    /** Pekko replays all rows since the last checkpoint without backpressure, and a history may exceed the heap. */
+    /**
+     * While the entries of a snapshot are being fetched, a checkpoint is saved after this many journal rows. On
+     * recovery, Pekko replays all rows since the last checkpoint without backpressure, and the fetched entries may
+     * exceed the heap.
+     */
     private static final int FETCHED_ROWS_PER_CHECKPOINT = 16;
 
     private final ActorContext<Command> context;
@@ -152,7 +170,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private RaftNode raft;
     private StatusPublisher publisher;
 
-    /** Null until the binlog has been replayed. */
+    /** Reads entries from the journal; null until the binlog has been replayed. */
     private BinlogHistory history;
 
     private long timerAt = Long.MAX_VALUE;
@@ -341,7 +359,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 .build();
     }
 
-    /** Reads entries that the store has not applied. Those before the last checkpoint are not in memory yet. */
+    /**
+     * Reads entries that the store has not applied. The replay has put only the entries after the last checkpoint into
+     * memory, so earlier entries are read from the journal.
+     */
     private void onRecovered(BinlogState state) {
         history = BinlogHistory.of(
                 state.history(), replicaContext.binlogs(), persistenceId().id(), corruption);
@@ -354,7 +375,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         var log = state.durable().log();
         var first = LogIndex.max(new LogIndex(local.appliedIndex()), log.base()).next();
         if (state.sequenceNumber() == 0 && replicaContext.splits().parentOf(id).isPresent()) {
-            // The store has no write-ahead log. A child must not promise anything while a crash could undo its split.
+            // The store has no write-ahead log. Flush it first: a child partition must not vote or acknowledge entries
+            // while a crash could still undo its split.
             var blocking = context.getSystem().dispatchers().lookup(DispatcherSelector.blocking());
             context.pipeToSelf(
                     CompletableFuture.runAsync(replicaContext.store()::flush, blocking),
@@ -451,7 +473,11 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         return handleReady(ready, state, true, () -> {});
     }
 
-    /** A child that has missed its split starts with an empty log. It may vote, but must never be elected without data. */
+    /**
+     * Prepares the first election of a partition that was split off from {@code from}. A child replica that has missed
+     * the split starts with an empty log. It may vote, but must never be elected without data, so Raft is told that the
+     * group has committed an entry.
+     */
     private void prepareElection(PartitionId from, BinlogState state) {
         finish(raft.decide(new Input.Committed(LogIndex.ZERO.next(), Term.ZERO), local.nowNanos()), state);
         if (LocalSplits.isNewChild(local.store().applyState())) {
@@ -471,7 +497,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         return handleReady(raft.decide(input, local.nowNanos()), state, false, () -> {});
     }
 
-    /** An election that is due may have to wait in the node's queue. None of its timeouts runs meanwhile. */
+    /**
+     * Handles the Raft timer. An election that is due may have to wait in the node's {@link ElectionQueue}, and none of
+     * its timeouts runs meanwhile.
+     */
     private Effect<BinlogEvent, BinlogState> onWakeUp(long dueNanos, BinlogState state) {
         timerAt = Long.MAX_VALUE;
         long due = Math.min(dueNanos, local.nowNanos());
@@ -498,7 +527,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                     writes, declined.get().reason(), declined.get().message()));
             return Effect().none();
         }
-        // The responses to the previous entry need not wait for this one.
+        // Send this round's messages first, so that the responses to the previous entry do not wait for this
+        // evaluation.
         Round.beforeSlowStep();
         var proposal = local.stalls.watch(() -> proposer.evaluate(writes, mostOperations, status));
         inFlight.propose(proposal);
@@ -538,7 +568,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         if (input.isEmpty()) {
             return Effect().none();
         }
-        // The snapshot lacks the children's rows. If this replica was in the majority for a split, it must keep them.
+        // First apply the splits that the snapshot would skip. The snapshot lacks the rows of their children, and if
+        // this replica was in the majority that committed a split, it must keep those rows.
         fetched.snapshot().stream()
                 .flatMap(staged -> staged.applyState().getSplitsList().stream())
                 .map(split -> new Input.Committed(new LogIndex(split.getIndex()), new Term(split.getTerm())))
@@ -652,7 +683,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             return Effect().none();
         }
         if (adminCommand instanceof ReplicaCommand.SlowDown slowDown) {
-            local.throttle.wanted(slowDown.learner(), status, local.nowNanos());
+            local.throttle.startOrExtend(slowDown.learner(), status, local.nowNanos());
             perform.response().complete(Optional.empty());
             return Effect().none();
         }
@@ -694,7 +725,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         allowLargeChunksIfEnabled(state);
         publishLaggingPeers(state);
         var ready = raft.decide(flushed, local.nowNanos());
-        // The history must keep all entries of the log, and Raft ignores a flush from before a snapshot.
+        // The history must keep all entries of the Raft log. If Raft has taken no checkpoint, for example because the
+        // flush predates a snapshot, its log was not trimmed, so trim only up to the log's base.
         var limit = ready.events().isEmpty()
                 ? LogIndex.min(flushed.trimTo(), durable.log().base())
                 : LogIndex.min(flushed.trimTo(), flushed.index());
@@ -729,7 +761,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 || event instanceof BinlogEvent.HistoryFetched && sequenceNumber % FETCHED_ROWS_PER_CHECKPOINT == 0;
     }
 
-    /** Removes the binlog's rows before a durable checkpoint. */
+    /** Deletes the journal rows that are no longer needed, now that a checkpoint is durable. */
     private void purge(BinlogState state) {
         long to = state.purgeableTo();
         if (to > 0) {

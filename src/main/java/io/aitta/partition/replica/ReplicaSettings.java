@@ -23,7 +23,10 @@ public record ReplicaSettings(
     private static final Duration MINUTE = Duration.ofMinutes(1);
     private static final int MIB = 1 << 20;
 
-    /** Each uncommitted entry is sent at once, or it would take a second round trip. */
+    /**
+     * As many messages as the primary may have pipelined batches. Each uncommitted entry can then be sent at once; an
+     * entry that had to wait for an acknowledgement would take a second round trip to commit.
+     */
     private static final int MAX_MESSAGES_IN_FLIGHT = Pipelining.MAX_IN_FLIGHT;
 
     /**

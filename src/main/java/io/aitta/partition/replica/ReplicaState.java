@@ -37,7 +37,10 @@ sealed interface ReplicaState {
 
     /** The replica no longer proposes writes or waits for a primary, and never will again. */
     sealed interface Forwarding extends ReplicaState {
-        /** The node that takes over the requests. If there is none, they are rejected when the actor stops. */
+        /**
+         * The node that takes over the requests. If there is no such node, the requests are rejected when the actor
+         * stops.
+         */
         Optional<NodeId> successor();
     }
 
@@ -67,7 +70,10 @@ sealed interface ReplicaState {
         }
     }
 
-    /** The signals that a stopping replica has received, in any order. After STOP, the shard waits for the actor. */
+    /**
+     * The signals that a stopping replica has received, in any order. After STOP, the shard waits for the actor to
+     * terminate.
+     */
     enum StopCause {
         RETIRE,
         STOP,

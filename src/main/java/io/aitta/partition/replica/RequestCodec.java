@@ -31,7 +31,7 @@ final class RequestCodec {
         return new PartitionId(name.getTable(), name.getTableEpoch(), name.getPartition());
     }
 
-    /** Leaves out the partition and the origin. */
+    /** Encodes a request. The caller must set the partition and the origin. */
     static ReplicaRequest.Builder encode(Replica.Request request, long nowNanos) {
         var encoded = ReplicaRequest.newBuilder()
                 .setCorrelation(request.correlation())

@@ -37,7 +37,8 @@ public final class RequestTransport implements ReplicaRefs {
      * Starts receiving. Call it once, before the first request.
      *
      * @param responses gets the responses to the requests of this node
-     * @param connectionLost called with a node whose responses may never come
+     * @param connectionLost called when the connection to a node is lost, so that pending responses from that node may
+     *     never come
      */
     public void start(Requester responses, Consumer<NodeId> connectionLost) {
         router = responses;
@@ -59,7 +60,10 @@ public final class RequestTransport implements ReplicaRefs {
         });
     }
 
-    /** Only requests can be sent to another node. */
+    /**
+     * Returns the reference of a replica. The reference of a replica on another node accepts only a
+     * {@link Replica.Request}.
+     */
     @Override
     public Ref of(PartitionId partition, NodeId node) {
         return node.equals(network.self())

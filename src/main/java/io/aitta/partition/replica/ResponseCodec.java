@@ -23,7 +23,7 @@ import java.util.Optional;
 final class ResponseCodec {
     private ResponseCodec() {}
 
-    /** Leaves out the process. */
+    /** Encodes a response. The caller must set the id of the process that sent the request. */
     static ReplicaResponse.Builder encode(Replica.Response response) {
         var encoded = ReplicaResponse.newBuilder();
         if (response instanceof Replica.Written written) {

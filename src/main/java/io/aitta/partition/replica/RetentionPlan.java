@@ -8,16 +8,17 @@ import java.util.List;
 import java.util.PriorityQueue;
 
 /**
- * The retention rule: which chunks of a node's binlogs are removed, so that the rest fits into one budget. The oldest chunks
- * go first, whatever their partition, because the binlogs share segment files, which are freed oldest first. Chunks that a
- * known reader needs go only when no others are left, and then from the largest binlog. Otherwise a busy partition would cost
- * the replicas of all quiet ones a snapshot each, although their entries free hardly any space. Not thread-safe.
+ * The retention rule: which chunks of a node's binlogs are removed, so that the rest fits into one budget. The oldest
+ * chunks go first, whatever their partition, because the binlogs share segment files, which are freed oldest first.
+ * Chunks that a known reader needs are removed only when no unneeded chunks are left, and then from the largest binlog
+ * first. Otherwise one busy partition would force a snapshot on every lagging replica of the quiet partitions, although
+ * removing their entries frees hardly any space. Not thread-safe.
  */
 final class RetentionPlan {
-    /** Watches and replicas that keep up are about to read the entries of up to this age. */
+    /** Chunks younger than this are removed last, because watches and replicas that keep up are about to read them. */
     private static final Duration RECENT_AGE = Duration.ofMinutes(1);
 
-    /** Why a chunk is retained, in the order of removal. */
+    /** Why a chunk is still needed. Chunks are removed in the order of these constants. */
     private enum Need {
         NONE,
         KNOWN_READER,
@@ -34,8 +35,9 @@ final class RetentionPlan {
         private long bytes;
 
         /**
-         * @param flushed the store is durable up to this entry; later entries are never removed
-         * @param neededAfter a known reader needs the entries after this one; {@link Long#MAX_VALUE} if there is no reader
+         * @param flushed the store is durable up to this index; later entries are never removed
+         * @param neededAfter a known reader needs the entries after this index; {@link Long#MAX_VALUE} if there is no
+         *     reader
          */
         Log(List<HistoryChunk> chunks, long flushed, long neededAfter) {
             this.chunks = chunks;
@@ -79,7 +81,7 @@ final class RetentionPlan {
             return oldest().getLastIndex() > neededAfter ? Need.KNOWN_READER : Need.NONE;
         }
 
-        /** Returns the size of the removed chunk in the journal. */
+        /** Marks the oldest retained chunk as removed, and returns its size in the journal in bytes. */
         private long removeOldest() {
             long freed = History.journalBytes(oldest());
             removed++;
@@ -90,7 +92,10 @@ final class RetentionPlan {
 
     private RetentionPlan() {}
 
-    /** Removes the chunks that are older than {@code keepAge}, and then as many as the budget requires and the store allows. */
+    /**
+     * Removes the chunks that are older than {@code keepAge}, and then further chunks until the rest fits into the
+     * budget. A chunk is never removed before the store has flushed its entries.
+     */
     static void trim(List<Log> logs, long budgetBytes, Duration keepAge, long nowMillis) {
         var removable = new PriorityQueue<>(Comparator.comparing((Log log) -> log.needOfOldest(nowMillis))
                 .thenComparingLong(

@@ -7,14 +7,20 @@ import java.util.regex.Pattern;
 /**
  * How much binlog a node retains: {@code retention-size} and {@code keep-age} in {@code aitta.replication}.
  *
- * @param percent of the journal's disk; 0 if the setting is a size
- * @param bytes the size; ignored if there is a percentage
+ * @param percent the budget as a percentage of the journal's disk; 0 if the setting is a size
+ * @param bytes the budget in bytes; ignored unless {@code percent} is 0
  */
 public record RetentionSettings(double percent, long bytes, Duration keepAge) {
-    /** The history that stays on a nearly full disk, so that watches and replicas that keep up are not affected. */
+    /**
+     * The bytes of binlog that are retained even on a nearly full disk, so that watches and replicas that keep up are
+     * not affected.
+     */
     public static final long MIN_BYTES = 16 << 20;
 
-    /** What a percentage means at most in SQL. H2 gets slow when it is large, and the disk of PostgreSQL is not known. */
+    /**
+     * The cap on a budget that is given as a percentage, if the journal is in a SQL database. H2 gets slow when it is
+     * large, and the size of PostgreSQL's disk is not known.
+     */
     private static final long MAX_SQL_BYTES = 256 << 20;
 
     /** {@code aitta check} reports a disk with less than this share free. */
@@ -44,9 +50,10 @@ public record RetentionSettings(double percent, long bytes, Duration keepAge) {
     }
 
     /**
-     * The bytes that the disk has space for: half of what would be spare without the journal. The other half is for
-     * compactions, for new data until the binlogs have shrunk, and for garbage in the journal. Nodes that share a disk thus
-     * end up with equal budgets. Space is spare above the level at which {@code aitta check} reports a low disk.
+     * The binlog budget that the disk can afford, in bytes: half of what would be spare without the journal. The other
+     * half is for compactions, for new data until the binlogs have shrunk, and for garbage in the journal. Nodes that
+     * share a disk thus end up with equal budgets. Spare space is the free space above the level at which
+     * {@code aitta check} reports a low disk.
      *
      * @param journalBytes the size of the journal's files, which {@code freeBytes} does not include
      */

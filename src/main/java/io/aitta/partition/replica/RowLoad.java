@@ -19,12 +19,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the rows of some requests, and loads them concurrently, in passes. Each pass runs the requests' {@link Trial}s as
- * if every row outside the heap were missing, and then reads all those rows at once. So the first pass of an HMGET finds
- * the hash's header, and the second finds all its fields. A range of rows is read by the trial itself. In the last pass,
- * the trials wait for each row, which follows a long chain of dependent reads.
+ * Finds the rows of some requests, and loads them concurrently, in passes. Each pass runs the requests' {@link Trial}s
+ * as if every row outside the heap were missing, and then reads all those rows at once. So the first pass of an HMGET
+ * finds the hash's header, and the second finds all its fields. A range of rows is read by the trial itself. In the
+ * last pass, the trials read each row from the disk themselves, so that even a long chain of dependent reads is loaded.
  *
- * <p>No thread waits for another: whichever finishes a step last begins the next.
+ * <p>No thread waits for another: the thread that finishes a step last begins the next step.
  */
 final class RowLoad {
     private static final Logger LOG = LoggerFactory.getLogger(RowLoad.class);
@@ -33,10 +33,16 @@ final class RowLoad {
     /** No further pass begins after this long, so that slow requests are not run again and again. */
     private static final long PASSES_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** The heap for the keys of one load: about 10,000 short ones. The request itself reads any further rows. */
+    /**
+     * The maximum heap for the row keys of one load, enough for about 10,000 short keys. The request itself reads any
+     * further rows.
+     */
     private static final int MAX_KEY_BYTES = 3 << 19;
 
-    /** The entries of a map and a queue, a buffer, and the header of an array. */
+    /**
+     * The heap bytes that tracking a key takes beyond the key itself: a map entry, a queue node, a {@link ByteBuffer}
+     * and an array header.
+     */
     private static final int KEY_OVERHEAD = 128;
 
     private final LocalReplica replica;
@@ -47,7 +53,7 @@ final class RowLoad {
     private final Runnable then;
     private final long begunNanos;
 
-    /** The pass that has found each row. */
+    /** For each row key, the number of the pass that first asked for the row. */
     private final Map<ByteBuffer, Integer> found = new ConcurrentHashMap<>();
 
     private final AtomicInteger keyBytes = new AtomicInteger();
@@ -132,7 +138,10 @@ final class RowLoad {
         task.run();
     }
 
-    /** What one trial sees in one pass. */
+    /**
+     * The rows as one trial sees them in one pass. A row that is neither in the heap nor loaded by an earlier pass is
+     * guessed to be absent, and its key is recorded for loading.
+     */
     private final class GuessedRows implements RowReader {
         private final RowReader rows = store.rows();
         private final int pass;
@@ -166,7 +175,10 @@ final class RowLoad {
             return rows.visit(from, to, reverse, visitor);
         }
 
-        /** Reports nothing, because guessed rows contradict real ones in a healthy store too. */
+        /**
+         * Does not report corruption to the node, because rows that were guessed to be absent contradict real rows even
+         * in a healthy store.
+         */
         @Override
         public Failure corrupt(String evidence) {
             return new Failure(evidence, null);

@@ -17,7 +17,10 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** Tells how far the data of a node's replicas goes, as {@link StoppedReplicas} does, but while they run. Thread-safe. */
+/**
+ * Reports where the logs of a node's replicas end, as {@link StoppedReplicas} does, but while the replicas run.
+ * Thread-safe.
+ */
 public record RunningReplicas(LocalReplicas replicas, Store store) {
     /** Whether a replica has yet to replay its binlog, so that {@link #ends} would miss entries. */
     public boolean areStarting() {
@@ -25,8 +28,9 @@ public record RunningReplicas(LocalReplicas replicas, Store store) {
     }
 
     /**
-     * The replicas that have data, with the children that their logs split off, in the order of their ids. Of a replica
-     * that does not run, only the store counts. The stage never completes if a replica stops meanwhile.
+     * The end of the log of each replica that has data, sorted by partition id. The result includes the children of
+     * splits that are in a log but not applied yet. For a replica that is not running, only the store is consulted. The
+     * stage never completes if a replica stops meanwhile.
      */
     public CompletionStage<Map<PartitionId, ReplicaEnd>> ends() {
         var ids = new TreeSet<>(store.partitions());
@@ -55,7 +59,10 @@ public record RunningReplicas(LocalReplicas replicas, Store store) {
         return response;
     }
 
-    /** Call it on the thread that owns the log. The entries that are not applied yet are all in memory. */
+    /**
+     * The end of one replica's log, and the ends of the children that its unapplied entries split off. Call it on the
+     * thread that owns the log. The entries that are not applied yet are all in memory.
+     */
     static Map<PartitionId, ReplicaEnd> endsOf(PartitionId id, ApplyStateRecord applied, RaftLog log) {
         var ends = new HashMap<PartitionId, ReplicaEnd>();
         ReplicaEnd end = endOf(applied, log.membership());

@@ -13,7 +13,7 @@ import scala.concurrent.ExecutionContextExecutor;
  * installs thousands of small snapshots must not flush for each of them. A lone request does not wait. Thread-safe.
  */
 final class SharedFlush {
-    /** From the end of one flush to the beginning of the next. */
+    /** The minimum time from the end of one flush to the beginning of the next. */
     private static final Duration PAUSE = Duration.ofMillis(200);
 
     /** Completed by the next flush that begins; null if nobody waits. */
@@ -23,9 +23,10 @@ final class SharedFlush {
     private boolean isBusy;
 
     /**
-     * Does not block.
+     * Requests a flush of the store. Does not block.
      *
-     * @return completes when all is durable that was applied or installed before this call; fails if the flush does
+     * @return a stage that completes when everything that was applied or installed before this call is durable, and
+     *     fails if the flush fails
      */
     synchronized CompletionStage<Void> request(Store store, ActorSystem<?> system) {
         var result = next == null ? new CompletableFuture<Void>() : next;

@@ -26,12 +26,12 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * Fetches a snapshot of one replica from a {@link SnapshotServer} into a staging area. Then it fetches the retained
- * entries up to the snapshot, which the log writes to the binlog. When it is done, it sends the result to the log and
- * stops. If it does not get all rows, it removes the staged data.
+ * entries up to the snapshot, which {@link ReplicaLog} writes to the binlog. When it is done, it sends the result to
+ * the log and stops. If it does not get all rows, it removes the staged data.
  *
- * <p>A lost connection, a timeout and a corrupt chunk all interrupt the transfer: the requests in flight are dropped, and
- * it resumes after the last row or entry that was written. Every chunk must have the apply state of the first, so rows
- * of two snapshots are never mixed.
+ * <p>A lost connection, a timeout and a corrupt chunk all interrupt the transfer: the requests in flight are dropped,
+ * and the transfer resumes after the last row or entry that was written. Every chunk must have the apply state of the
+ * first chunk, so rows of two snapshots are never mixed.
  *
  * <p>The caller must have called {@link SnapshotLimits#beginFetch}; this actor calls {@code endFetch}.
  */
@@ -41,7 +41,10 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     /** @param atNanos when the response reached this node, which excludes its time in the mailbox */
     private record Responded(long correlation, Reply reply, long atNanos) implements Command {}
 
-    /** The log has made the last part of the history durable, so it takes the next one. */
+    /**
+     * Sent by {@link ReplicaLog} when the last chunk of entries is durable, so that the fetcher may pass on the next
+     * chunk.
+     */
     enum Next implements Command {
         INSTANCE
     }
@@ -62,7 +65,8 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     /**
      * The interruptions since the last chunk was written.
      *
-     * @param timeouts how many of them were timeouts. Each doubles the next, so that a large row can cross a slow link
+     * @param timeouts how many of the interruptions were timeouts. Each timeout doubles the next timeout, so that a
+     *     large row can cross a slow link
      */
     private record Outage(long sinceNanos, int timeouts) {}
 
@@ -77,20 +81,23 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     private final SnapshotWindow window = new SnapshotWindow();
     private final HeapPool.Charge heap;
 
-    /** Null until the first chunk has been written. */
+    /** The apply state of the snapshot; null until the first chunk has been written. */
     private ApplyStateRecord applyState;
 
-    /** What has been written so far. It is an {@link Position.AfterEntry} once all rows are staged. */
+    /**
+     * The position after the last row or entry that was written, where the transfer resumes after an interruption. It
+     * is a {@link Position.AfterEntry} once all rows are staged.
+     */
     private Position position;
 
     /** See {@link SnapshotServer.Chunk#maxWindow}. */
     private int windowOfSource;
 
-    /** Null while the transfer makes progress. */
+    /** The current run of interruptions; null while the transfer makes progress. */
     private Outage outage;
 
     private long bytes;
-    /** Whether the log is writing a part of the history. Responses wait in the window meanwhile. */
+    /** Whether {@link ReplicaLog} is persisting a chunk of entries. Responses wait in the window meanwhile. */
     private boolean awaitsLog;
     /** Whether the log has received the snapshot, and so must install or discard it. */
     private boolean isDelivered;
@@ -193,7 +200,8 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
 
     /**
      * Charges the bandwidth limit, and delays the next request accordingly. A request is charged as a whole chunk, and
-     * the difference follows with its response. A store that is behind with its compactions delays requests too.
+     * the charge is corrected when its response arrives. A store that is behind with its compactions delays requests
+     * too.
      */
     private void pace(int deltaBytes) {
         long nowNanos = local.nowNanos();
@@ -332,7 +340,10 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
 
     // ---- the end ------------------------------------------------------------------------------------------------
 
-    /** The rows may have taken hours, so they are not discarded for the lack of their history. */
+    /**
+     * Ends a transfer whose source is gone. If all rows have arrived, the snapshot is delivered without the remaining
+     * entries, because fetching the rows again may take hours.
+     */
     private Behavior<Command> onSourceLost(String reason) {
         return position instanceof Position.AfterEntry ? deliverWithoutHistory(reason) : abort(reason);
     }

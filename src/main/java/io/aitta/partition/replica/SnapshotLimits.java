@@ -13,7 +13,7 @@ import java.util.function.LongPredicate;
  * {@code aitta.replica}. Thread-safe.
  */
 public final class SnapshotLimits {
-    /** As a bandwidth: what clients leave. See {@link SpareBandwidth}. */
+    /** A value for the bandwidth limit: use the bandwidth that the clients leave spare. See {@link SpareBandwidth}. */
     static final long AUTO = -1;
 
     /** The minimum bandwidth. With less, the receiver would time out while it waits for a chunk. */
@@ -21,18 +21,24 @@ public final class SnapshotLimits {
 
     static final int MAX_SNAPSHOTS = 16;
 
-    /** Lets a full disk recover from an aborted snapshot, which its primary offers again at once. */
+    /**
+     * How long no fetch begins after a fetch has run out of disk space. The primary offers the snapshot again at once,
+     * so without a pause the disk would never recover.
+     */
     static final Duration PAUSE_WITHOUT_SPACE = Duration.ofSeconds(30);
 
     private static final int CHUNK_BYTES = 256 << 10;
 
-    /** It exceeds the longest delay that the source's bandwidth limit can cause. */
+    /** The default of {@link #timeout()}. It exceeds the longest delay that the source's bandwidth limit can cause. */
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
-    /** With whole chunks, this fills 10 Gbit/s at round trips of 100 ms. */
+    /**
+     * The maximum number of chunks in flight for one transfer. With full chunks, this fills a link of 10 Gbit/s at a
+     * round-trip time of 100 ms.
+     */
     private static final int MAX_WINDOW = 512;
 
-    /** An interrupted transfer waits one second longer for so many bytes that it would have to repeat. */
+    /** {@link #resumeTimeout} grows by one second for each multiple of this size that has been transferred. */
     private static final long BYTES_PER_SECOND_OF_WAITING = 10 << 20;
 
     private static final Duration MAX_RESUME_TIMEOUT = Duration.ofMinutes(10);
@@ -49,13 +55,14 @@ public final class SnapshotLimits {
     final AtomicInteger outgoing = new AtomicInteger();
 
     private volatile LongPredicate space = bytes -> true;
-    /** Null until the node's clients can be observed. */
+    /** Estimates the bandwidth for {@link #AUTO}; null until {@link #yieldTo} is called. */
     private volatile SpareBandwidth spare;
-    /** Null if there has always been enough free space. */
+    /** The time until which no fetch begins; null if {@link #pause} has never been called. */
     private volatile Long pausedUntilNanos;
 
     /**
-     * @param maxSnapshots maximum number, at least 1
+     * @param maxSnapshots the maximum number of snapshots that the node sends at a time, and also of those that it
+     *     fetches; at least 1
      * @param bytesPerSecond maximum bandwidth, or {@link #AUTO}; 0: no limit
      */
     public SnapshotLimits(int maxSnapshots, long bytesPerSecond) {
@@ -89,12 +96,15 @@ public final class SnapshotLimits {
         space = hasSpace;
     }
 
-    /** Sets what the bandwidth {@link #AUTO} observes. Until then, it is no limit. */
+    /**
+     * Sets the client load that the bandwidth {@link #AUTO} adapts to. Until this is called, {@link #AUTO} means no
+     * limit.
+     */
     public void yieldTo(SpareBandwidth.Clients clients) {
         spare = new SpareBandwidth(clients);
     }
 
-    /** 0 if there is no limit. */
+    /** The current bandwidth limit; 0 if there is no limit. */
     private long bytesPerSecond(long nowNanos) {
         if (bytesPerSecond != AUTO) {
             return bytesPerSecond;
@@ -128,8 +138,9 @@ public final class SnapshotLimits {
     }
 
     /**
-     * How long both nodes keep an interrupted transfer that has carried this many bytes: from half a minute to ten
-     * minutes, which it reaches at 6 GB. A small transfer soon makes way for others, because it is cheap to repeat.
+     * How long both nodes wait for an interrupted transfer to resume. The time grows with the bytes transferred so far,
+     * from half a minute to a maximum of ten minutes at 6 GB. A small transfer soon makes way for other transfers,
+     * because it is cheap to repeat.
      */
     Duration resumeTimeout(long transferredBytes) {
         var earned = timeout.multipliedBy(6).plusSeconds(transferredBytes / BYTES_PER_SECOND_OF_WAITING);
@@ -137,9 +148,10 @@ public final class SnapshotLimits {
     }
 
     /**
-     * Whether the disk has space for a fetch to continue. It has if the snapshot is small so far, or nearly complete.
-     * The estimate alone cannot decide this, because it includes deleted data. If there is no space, no fetch begins
-     * for a while.
+     * Whether the disk has enough free space for a fetch to continue. The size that is checked against the disk is the
+     * bytes fetched so far, or twice the estimated remainder if that is less. So even on a nearly full disk, a fetch
+     * continues while it is small, or when it is nearly complete. The estimated size alone cannot decide this, because
+     * it includes deleted data. If there is no space, no fetch begins for a while.
      *
      * @param total the estimated size of the snapshot in bytes
      */
@@ -187,7 +199,10 @@ public final class SnapshotLimits {
 
     /** Computes the delays that keep a transfer within its bandwidth. */
     public final class Pace {
-        /** A transfer may be this far ahead. Timers fire up to 20 ms late, which would otherwise be lost for each chunk. */
+        /**
+         * How far a transfer may run ahead of its bandwidth limit. Timers fire up to 20 ms late, and without this
+         * allowance that time would be lost for each chunk.
+         */
         static final long BURST_NANOS = 20_000_000;
 
         private long freeAt = Long.MIN_VALUE;
@@ -196,7 +211,7 @@ public final class SnapshotLimits {
 
         /**
          * @param bytes what was sent, requested or read; negative to return a part of an earlier charge
-         * @return how long to wait before taking more, in nanoseconds
+         * @return how long to wait before transferring more bytes, in nanoseconds
          */
         public synchronized long nanosAfter(int bytes, long nowNanos) {
             long rate = bytesPerSecond(nowNanos);

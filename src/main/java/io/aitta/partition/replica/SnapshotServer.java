@@ -30,10 +30,10 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * Sends snapshots of this node's replicas to other nodes: the rows of the store in key order, followed by the retained
  * entries up to the snapshot, so that watches and incremental backups can continue on the receiver.
  *
- * <p>The receiver requests each chunk, which provides back-pressure. A request either names a row or an entry, or follows
- * the previous request, so that many can be in flight. After a lost connection, the receiver names the last row that it
- * has, and the transfer resumes there. For that, a snapshot stays open for {@link SnapshotLimits#resumeTimeout} after
- * its last chunk. A request for a closed snapshot is rejected: only a request for the first row opens one.
+ * <p>The receiver requests each chunk, which provides back-pressure. A request either names a row or an entry, or
+ * follows the previous request, so that many can be in flight. After a lost connection, the receiver names the last row
+ * that it has, and the transfer resumes there. For that, a snapshot stays open for {@link SnapshotLimits#resumeTimeout}
+ * after its last chunk. A request for a closed snapshot is rejected: only a request for the first row opens a snapshot.
  *
  * <p>Runs on the dispatcher for bulk work, because it reads the store.
  */
@@ -43,18 +43,29 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
 
     /** Where a chunk begins. */
     sealed interface Position {
-        /** @param row null to start the transfer */
+        /**
+         * The chunk begins after a row of the store.
+         *
+         * @param row the key of the last row that the receiver has; null to start the transfer
+         */
         record AfterRow(PartitionId partition, byte[] row) implements Position {}
 
-        /** With the oldest retained entry after this index. */
+        /**
+         * The chunk begins with the oldest retained entry after this index. With index 0, the source chooses the first
+         * entry.
+         */
         record AfterEntry(long index) implements Position {}
 
-        /** Where the response to another request ends. There is no response if nothing follows there. */
+        /**
+         * The chunk begins where the response to the request with this correlation ends. If that response had the last
+         * row or the last entry, this request gets no response.
+         */
         record AfterRequest(long correlation) implements Position {}
     }
 
     /**
-     * Requests one chunk. Unless it follows the previous request, it cancels all that have no response yet.
+     * Requests one chunk. Unless it follows the previous request, it cancels all earlier requests that have no response
+     * yet.
      *
      * @param transfer id of the snapshot transfer, which the receiver has chosen
      * @param correlation increases with each request of the transfer
@@ -73,7 +84,9 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     sealed interface Reply {}
 
     /**
-     * @param applyState the same in all chunks of a transfer
+     * A chunk of the snapshot's rows.
+     *
+     * @param applyState the apply state of the snapshot; the same in all chunks of a transfer
      * @param totalBytes approximate size of the snapshot
      * @param maxWindow the number of requests that the receiver may have in flight. Below 2, it must not use
      *     {@link Position.AfterRequest}
@@ -111,7 +124,10 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         Position next;
         /** The request for which the binlog is being read; null if there is none. */
         Pull reading;
-        /** By how much the responses have exceeded the size of a chunk. See {@link Skipped}. */
+        /**
+         * The bytes by which the responses so far have exceeded the chunk size, and that no {@link Skipped} response
+         * has made up for yet.
+         */
         long excessBytes;
 
         long sentBytes;
@@ -194,7 +210,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         if (replica == null) {
             return Optional.of("there is no replica of " + start.partition() + " here");
         }
-        // A replica fetches one snapshot at a time, so its earlier transfer will not resume, as after a restart.
+        // A replica fetches one snapshot at a time, so an earlier transfer to the same replica will never resume. Such
+        // a transfer is left over if the receiver has restarted, for example.
         open.values().stream()
                 .filter(earlier -> earlier.receiver.equals(pull.receiver())
                         && earlier.replica.id().equals(start.partition()))
@@ -217,8 +234,9 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     /**
-     * A receiver cancels its fetch when another primary makes an offer. Its {@link Release} is then likely to be lost, because
-     * the usual cause of a new primary is that this node was cut off.
+     * Whether a transfer can be closed to make way for a new transfer, because this replica is no longer primary and
+     * the receiver is silent. A receiver cancels its fetch when another primary makes an offer. Its {@link Release} is
+     * then likely to be lost, because the usual cause of a new primary is that this node was cut off.
      */
     private boolean isAbandoned(Transfer transfer) {
         long silentNanos = replicas.clock().nanos() - transfer.activeNanos;

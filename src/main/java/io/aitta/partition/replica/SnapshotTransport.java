@@ -18,14 +18,15 @@ import java.util.function.Consumer;
 
 /**
  * Carries the requests of this node's {@link SnapshotFetcher}s to the {@link SnapshotServer}s of other nodes, and the
- * other way round. It neither repeats nor orders anything. Thread-safe.
+ * requests of other nodes to this node's server, with their responses. It neither retries nor orders messages.
+ * Thread-safe.
  */
 public final class SnapshotTransport implements DataTransport.Listener {
     /** Gets the events of one transfer, on the threads of the connections. Methods must not block. */
     interface Receiver {
         void responded(long correlation, Reply reply);
 
-        /** Any request or response so far may be lost. */
+        /** Called when the connection to the source is lost. Any request or response in flight may have been lost. */
         void connectionLost();
     }
 
@@ -47,7 +48,7 @@ public final class SnapshotTransport implements DataTransport.Listener {
         /**
          * Sends a {@link SnapshotServer.Pull}. There is no timeout.
          *
-         * @return the correlation of its response, which is higher than all before
+         * @return the correlation of its response, which is higher than that of every earlier request
          */
         long pull(Position position) {
             long correlation = lastCorrelation.incrementAndGet();
@@ -70,7 +71,7 @@ public final class SnapshotTransport implements DataTransport.Listener {
     private final DataTransport network;
     private final ClusterHealth health;
     private final Consumer<SnapshotServer.Command> server;
-    /** At most {@link SnapshotLimits#MAX_SNAPSHOTS}. */
+    /** The transfers that this node is receiving; at most {@link SnapshotLimits#MAX_SNAPSHOTS}. */
     private final List<Transfer> transfers = new CopyOnWriteArrayList<>();
 
     private final AtomicLong lastCorrelation = new AtomicLong();

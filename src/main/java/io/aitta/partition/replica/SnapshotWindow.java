@@ -16,10 +16,13 @@ import java.util.concurrent.TimeUnit;
  * <p>Not thread-safe. Times are in nanoseconds of one monotonic clock.
  */
 final class SnapshotWindow {
-    /** The tolerated queueing delay is this plus a quarter of the lowest latency. */
+    /** The window tolerates a queueing delay of this many nanoseconds plus a quarter of the lowest latency. */
     private static final long QUEUEING_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-    /** The sender reads one chunk while the receiver writes another. */
+    /**
+     * The smallest window. With two requests in flight, the sender can read one chunk while the receiver writes
+     * another.
+     */
     private static final int MIN_SIZE = 2;
 
     private static final class Request {
@@ -59,7 +62,10 @@ final class SnapshotWindow {
         return requests.size();
     }
 
-    /** Whether another request may be sent, if at most {@code limit} may be in flight. One always may. */
+    /**
+     * Whether another request may be sent, if at most {@code limit} may be in flight. An empty window always has
+     * capacity.
+     */
     boolean hasCapacity(int limit) {
         return requests.isEmpty() || isEstablished && requests.size() < Math.min(limit, (int) size);
     }
@@ -90,11 +96,15 @@ final class SnapshotWindow {
         lowestLatencyNanos = Math.min(lowestLatencyNanos, latencyNanos);
         double toleratedNanos = lowestLatencyNanos * 1.25 + QUEUEING_NANOS;
         double target = inFlight * toleratedNanos / latencyNanos + 1;
-        // The responses of one round trip together move the size most of the way.
+        // Each response moves the size by 1/size of the distance to the target, so the responses of one round trip
+        // together cover most of that distance.
         size = Math.max(MIN_SIZE, size + (target - size) / size);
     }
 
-    /** Removes the oldest request and returns its response; null if that has not arrived. */
+    /**
+     * Removes the oldest request and returns its response; returns null, and removes nothing, if that response has not
+     * arrived.
+     */
     Reply take() {
         return requests.isEmpty() || requests.peek().reply == null ? null : requests.remove().reply;
     }

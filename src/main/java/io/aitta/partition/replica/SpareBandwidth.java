@@ -5,10 +5,13 @@ import java.util.concurrent.TimeUnit;
 /**
  * Estimates the bandwidth that a node's clients leave for snapshots, by additive increase and multiplicative decrease.
  * The rate is halved while clients are delayed, rises slowly while they are not, and rises quickly if there are no
- * clients. It is adjusted only while it is asked for, so it costs nothing between transfers. Thread-safe.
+ * clients. The rate is adjusted only when a caller reads it, so it costs nothing between transfers. Thread-safe.
  */
 public final class SpareBandwidth {
-    /** What the estimate observes. The methods are called at most once in each interval, and must not block. */
+    /**
+     * The client load on which the estimate is based. The methods are called at most once in each interval, and must
+     * not block.
+     */
     public interface Clients {
         /** A number that changes whenever the node has done work for clients. */
         long work();
@@ -17,7 +20,10 @@ public final class SpareBandwidth {
         boolean areDelayed();
     }
 
-    /** A replica must be rebuilt even on a node that is always busy. At this rate, 1 TB takes nine hours. */
+    /**
+     * The lowest rate, which lets a replica be rebuilt even on a node that is always busy. At this rate, 1 TB takes
+     * nine hours.
+     */
     static final long MIN_BYTES_PER_SECOND = 32 << 20;
 
     static final long MAX_BYTES_PER_SECOND = 1 << 30;
@@ -27,7 +33,7 @@ public final class SpareBandwidth {
     private final Clients clients;
     private long bytesPerSecond = MAX_BYTES_PER_SECOND;
     private long work;
-    /** Null before the first adjustment. */
+    /** When the rate was last adjusted; null before the first adjustment. */
     private Long adjustedAtNanos;
 
     SpareBandwidth(Clients clients) {

@@ -15,7 +15,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
 
 /**
  * Notices when this node's replicas wait for a disk that does not respond. It is the source of
- * {@link Fault.Kind#DISK_HUNG}: other nodes then elect new primaries. Its own replicas send no messages and get no
+ * {@link Fault.Kind#DISK_HUNG}: other nodes then elect new primaries. This node's replicas send no messages and get no
  * requests. Nothing is stopped: when the disk responds, they resume.
  *
  * <p>A stall is one group of writes to the journal that takes too long, or a call to the store whose thread has used next
@@ -25,12 +25,15 @@ import org.apache.pekko.actor.typed.ActorSystem;
  * <p>Thread-safe.
  */
 public final class StallDetector {
-    /** Other nodes learn of a stall at once, so they have new primaries about 3 s after it starts. */
+    /**
+     * How long a disk may fail to respond before that counts as a stall. Other nodes learn of a stall at once, so they
+     * have new primaries about 3 s after the disk has stopped responding.
+     */
     public static final Duration LIMIT = Duration.ofMillis(2_500);
 
     private static final int CHECKS_PER_LIMIT = 20;
 
-    /** A thread that has used this much CPU time is computing. One that only polls a lock or a disk uses less. */
+    /** A thread that has used this much CPU time is computing. A thread that only polls a lock or a disk uses less. */
     private static final long PROGRESS_CPU_NANOS = Duration.ofMillis(20).toNanos();
 
     /** A call to the store. Only the checking thread updates it. */

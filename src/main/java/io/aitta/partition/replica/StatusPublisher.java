@@ -9,7 +9,8 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * Keeps the status in {@link LocalReplica}, by which other threads serve reads and route requests, in step with
- * {@link RaftNode}. The log's parent, {@link Replica}, is told of changes that concern it. Used only by the log's actor.
+ * {@link RaftNode}. The log's parent, {@link Replica}, is told of changes that concern it. Used only by the
+ * {@link ReplicaLog} actor.
  */
 final class StatusPublisher {
     private final RaftNode raft;
@@ -41,9 +42,9 @@ final class StatusPublisher {
 
     /**
      * Publishes a new primary immediately, so that waiting requests are forwarded before its first entry is on disk
-     * here. If this replica is the new primary, its parent must know first, because it has to tell the others if the
-     * binlog fails now. A candidate publishes that it has no primary before it requests votes: a peer that is about to
-     * discard its votes relies on it.
+     * here. If this replica is the new primary, the {@link Replica} actor must know that before the peers do, because
+     * it has to tell them if the binlog fails now. A candidate publishes that it has no primary before it requests
+     * votes: a peer that is about to discard its record of past votes relies on the published status.
      */
     void publishNewPrimary() {
         var published = local.status().orElse(null);
@@ -56,7 +57,10 @@ final class StatusPublisher {
         }
     }
 
-    /** Publishes the status. Wakes the parent if it waits, or if something changed that affects routing. */
+    /**
+     * Publishes the status. Wakes the {@link Replica} actor if requests wait there, or if something changed that
+     * affects routing.
+     */
     Status publish() {
         var before = local.status().orElse(null);
         var now = raft.status(local.nowNanos());
@@ -68,7 +72,7 @@ final class StatusPublisher {
         local.leasedSinceNanos =
                 now.leasedSinceNanos(replicaContext.replication().leaseNanos());
         local.publish(now);
-        local.slowedFor().ifPresent(learner -> local.throttle.look(raft.lagOf(learner), local.nowNanos()));
+        local.slowedFor().ifPresent(learner -> local.throttle.onLag(raft.lagOf(learner), local.nowNanos()));
         measureLearners(now);
         if (local.requestsWait || before == null || changes(before, now)) {
             local.actor().tell(Replica.Signal.LOG_PROGRESSED);

@@ -48,7 +48,8 @@ public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
     }
 
     /**
-     * The replicas that have data, with the children that their logs split off.
+     * The end of the log of each replica that has data. The result includes the children of splits that are in a log
+     * but not applied yet.
      *
      * @param initialSlots the slots of a partition before its first entry; empty if the partition is not of interest
      */
@@ -75,7 +76,7 @@ public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
         BinlogState state = binlogs.replay(ReplicaLog.persistenceId(self, id));
         var log = state.durable().log();
         var index = new LogIndex(applied.getAppliedIndex());
-        // Otherwise the store has a snapshot that replaces the log.
+        // If the log does not continue from the store's last entry, the store has a snapshot that replaces the log.
         boolean continuesStore = log.covers(index) && log.termAt(index).value() == applied.getAppliedTerm();
         var history = BinlogHistory.of(state.history(), binlogs, ReplicaLog.persistenceId(self, id), new Corruption());
         while (continuesStore && end.lastIndex() < log.lastIndex().value()) {
@@ -101,7 +102,7 @@ public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
     /**
      * The end of a replica after one more entry. The replica keeps the membership of {@code before}.
      *
-     * @param children gets the child that the entry splits off
+     * @param children if the entry is a split, the end of the new child is added to this map
      */
     static ReplicaEnd after(Entry entry, PartitionId id, ReplicaEnd before, Map<PartitionId, ReplicaEnd> children) {
         long index = entry.index().value();

@@ -45,16 +45,16 @@ final class WaitingRequests {
     private final ReadQueue reads;
     /** The batch that is being written to the binlog; null if there is none. */
     private List<Write> proposing;
-    /** The number of batches that were sent to this log. */
+    /** The number of batches that were sent to the current {@link ReplicaLog} actor. */
     private long proposed;
 
     /**
-     * When the pacer lets the next batch go, if one is waiting. Never postponed, or busy partitions could starve this
-     * one.
+     * The time at which {@link WritePacer} lets the waiting batch be proposed; empty if no batch is waiting. Once set,
+     * the time is never postponed, or busy partitions could starve this partition.
      */
     private OptionalLong pacedUntilNanos = OptionalLong.empty();
 
-    /** Whether the log was asked to renew the lease. */
+    /** Whether the log has been asked to renew the lease since the last tick. */
     private boolean leaseWanted;
 
     WaitingRequests(
@@ -115,8 +115,8 @@ final class WaitingRequests {
                     .replicas()
                     .disks()
                     .growthRejection(status.membership())
-                    .ifPresent(
-                            why -> writes.takeOut(Operations::adds, write -> write.reject(ErrorReason.DISK_FULL, why)));
+                    .ifPresent(why ->
+                            writes.removeMatching(Operations::adds, write -> write.reject(ErrorReason.DISK_FULL, why)));
         }
     }
 
@@ -143,7 +143,7 @@ final class WaitingRequests {
             return;
         }
 
-        throttle.batchWent(now);
+        throttle.onBatchProposed(now);
         local.pipelining.sent(now);
         proposing = batch;
         proposed++;
@@ -161,7 +161,7 @@ final class WaitingRequests {
         }
         return local.batchesMayOverlap
                 && uncommitted < replicaContext.replication().maxUncommitted()
-                && (writes.fillBatch() || local.pipelining.allowsAnother(uncommitted, local.nowNanos()));
+                && (writes.hasFullBatch() || local.pipelining.allowsAnother(uncommitted, local.nowNanos()));
     }
 
     void onAppended(Appended appended) {
@@ -180,17 +180,17 @@ final class WaitingRequests {
         handleWaiting();
     }
 
-    /** Whether a batch is with the log. */
+    /** Whether a batch was sent to {@link ReplicaLog}, and has been neither appended nor returned yet. */
     boolean isProposing() {
         return proposing != null;
     }
 
-    /** A new log counts its batches from zero. */
+    /** Resets {@link #proposed}, because a new {@link ReplicaLog} actor counts its batches from zero. */
     void onLogStarted() {
         proposed = 0;
     }
 
-    /** Requeues the proposed writes that the log did not process. The others have completed or are in flight. */
+    /** Requeues the proposed writes that the log did not process. The other writes have completed or are in flight. */
     void takeBackProposal(InFlightWrites inFlight) {
         if (proposing != null) {
             writes.putBack(inFlight.begun() < proposed ? proposing : inFlight.rest());
@@ -201,7 +201,7 @@ final class WaitingRequests {
     // ---- reads --------------------------------------------------------------------------------------------------
 
     void onRead(Read read) {
-        reads.take(read);
+        reads.onRead(read);
         if (!reads.isEmpty()) {
             // Set before the reads are tried, so that the log reports progress from then on.
             local.requestsWait = true;
@@ -232,7 +232,10 @@ final class WaitingRequests {
         handleWaiting(false);
     }
 
-    /** @param ticked whether some time has passed since the last call with true */
+    /**
+     * @param ticked whether the periodic timer has caused this call. Only then are requests forwarded that have made
+     *     {@link #HOPS_WITHOUT_PAUSE} hops or more
+     */
     private void handleWaiting(boolean ticked) {
         var state = lifecycle.get();
         if (state instanceof Forwarding forwarding) {
@@ -246,8 +249,8 @@ final class WaitingRequests {
         if (stall.isPresent()) {
             rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
         } else if (status == null) {
-            // The topology may still name this node as primary. For _meta, correcting that takes a write, so writes
-            // must still be forwarded.
+            // The topology may still name this node as primary. Correcting the topology takes a write to _meta, so if
+            // this is the replica of _meta, writes must still be forwarded.
             (state instanceof Running ? primaryByTopology() : successor()).ifPresent(node -> forward(node, ticked));
         } else if (!(writes.isEmpty() && reads.isEmpty())) {
             handleWaiting(status, ticked);
@@ -349,8 +352,8 @@ final class WaitingRequests {
     }
 
     /**
-     * The primary according to the topology, if this replica is not in its group yet. It then gets no messages from the
-     * primary.
+     * The primary according to the topology, if this replica is not in its group yet. Such a replica gets no messages
+     * from the primary, so its own status names none.
      */
     private Optional<NodeId> primaryByTopology(Status status) {
         return status.membership().contains(replicaContext.self()) ? Optional.empty() : primaryByTopology();
@@ -364,7 +367,10 @@ final class WaitingRequests {
         return status.primary().filter(node -> !node.equals(replicaContext.self()));
     }
 
-    /** The node that gets the requests: the primary, or another node that may know it. */
+    /**
+     * The node that takes over the requests of this replica if it fails or stops: the primary, or else another
+     * reachable replica, which may know the primary.
+     */
     Optional<NodeId> successor() {
         return local.status().flatMap(this::primaryElsewhere).or(() -> replicaContext
                 .placements()

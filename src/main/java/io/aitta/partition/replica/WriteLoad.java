@@ -18,8 +18,8 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * How busy a replica's actor is, and whether one slot is the cause. The actor pays a few additions for each log entry,
- * and decodes ten random operations a second. Thread-safe.
+ * How busy a replica's actor is, and whether one slot is the cause. Measuring is cheap: the actor does a few additions
+ * for each log entry, and decodes ten randomly sampled operations a second. Thread-safe.
  */
 public final class WriteLoad {
     private static final long SAMPLE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -28,7 +28,8 @@ public final class WriteLoad {
     private static final int MIN_SAMPLES = 8;
     private static final int MAX_KEY_BYTES = 80;
 
-    // Below both, no slot counts as hot. The first is the lowest value of aitta.split.max-busy.
+    // No slot counts as hot if both the busy fraction and the write rate are below these thresholds. HOT_BUSY is the
+    // lowest allowed value of aitta.split.max-busy.
     private static final double HOT_BUSY = 0.1;
     private static final double HOT_WRITES_PER_SECOND = 1_000;
 
@@ -66,12 +67,15 @@ public final class WriteLoad {
         samples.removeIf(sample -> nowNanos - sample.atNanos > MAX_AGE_NANOS);
     }
 
-    /** The share of the last ten seconds that went into evaluating and applying writes. */
+    /** The fraction of the last ten seconds, from 0 to 1, that went into evaluating and applying writes. */
     public synchronized double busy() {
         return Math.min(1, window.perSecond(Totals::busyNanos) / 1e9);
     }
 
-    /** The slot that gets at least half of the writes, if they are many. */
+    /**
+     * The hash slot that gets at least half of the sampled writes; empty if there is no such slot, or if the write load
+     * is low.
+     */
     public synchronized Optional<HotSlot> hotSlot() {
         if (samples.size() < MIN_SAMPLES
                 || busy() < HOT_BUSY && window.perSecond(Totals::writes) < HOT_WRITES_PER_SECOND) {

@@ -59,7 +59,10 @@ public final class WritePacer {
         }
     }
 
-    /** Accounts for a log entry that a primary has proposed, or for a chunk of a snapshot. */
+    /**
+     * Delays the next batch by the time that these bytes take at the current rate. Called for a log entry that a
+     * primary has proposed, or for a chunk of a snapshot.
+     */
     void proposed(int bytes, long nowNanos) {
         double now = backlog;
         if (now > 0) {

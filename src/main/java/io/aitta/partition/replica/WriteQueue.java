@@ -34,7 +34,7 @@ final class WriteQueue {
     }
 
     /** Whether enough operations wait to fill a batch. */
-    boolean fillBatch() {
+    boolean hasFullBatch() {
         return count >= limits.batchOperations() || bytes >= limits.batchBytes();
     }
 
@@ -64,7 +64,7 @@ final class WriteQueue {
         return fits;
     }
 
-    /** Puts writes back at the front. The limits do not apply to them. */
+    /** Puts writes back at the front. The queue's limits do not apply to these writes. */
     void putBack(List<Write> taken) {
         for (int i = taken.size() - 1; i >= 0; i--) {
             var write = taken.get(i);
@@ -100,8 +100,8 @@ final class WriteQueue {
         remove(write -> write.isLate(nowNanos), late);
     }
 
-    /** Removes the writes whose operations are all of a kind. */
-    void takeOut(Predicate<byte[]> kind, Consumer<Write> to) {
+    /** Removes the writes whose operations all match {@code kind}, and passes them to {@code to}. */
+    void removeMatching(Predicate<byte[]> kind, Consumer<Write> to) {
         remove(write -> write.operations().stream().allMatch(kind), to);
     }
 

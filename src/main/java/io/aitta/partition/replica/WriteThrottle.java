@@ -12,21 +12,24 @@ import java.util.OptionalLong;
  * the pressure while the lag does not shrink, and reduces it when the lag is gone. A batch is delayed by at most
  * {@link #MAX_GAP}, and waiting writes are processed within about a second.
  *
- * <p>It stops {@link #LASTS} after the last request for it, when the term ends, or when the node is no longer a
- * learner. All times are on one monotonic clock. Thread-safe.
+ * <p>Throttling stops {@link #DURATION} after the orchestrator last asked for it, when the term ends, or when the node
+ * is no longer a learner. All times are on one monotonic clock. Thread-safe.
  */
 final class WriteThrottle {
-    static final Duration LASTS = Duration.ofSeconds(3);
+    static final Duration DURATION = Duration.ofSeconds(3);
     static final Duration MAX_GAP = Duration.ofMillis(50);
     /** The interval between two checks of the learner's lag. */
     private static final Duration CHECK_INTERVAL = Duration.ofMillis(50);
-    /** A lag of this many entries is normal. */
+    /** A learner that lacks at most this many entries counts as caught up, and the pressure is reduced. */
     private static final long NEAR = 4;
     /** The increase of pressure after a check without progress. Full pressure is reached after about a second. */
     private static final double PRESSURE_INCREASE = 0.05;
 
     private static final double PRESSURE_DECREASE = 0.01;
-    /** The learner's lag should shrink by this factor between two checks. It then catches up in about ten seconds. */
+    /**
+     * A check counts as progress if the learner's lag is at most this fraction of its lag at the previous check. At
+     * that rate, the lag falls to about a third in ten seconds.
+     */
     private static final double PROGRESS = 0.995;
 
     private volatile Optional<NodeId> learner = Optional.empty();
@@ -40,7 +43,7 @@ final class WriteThrottle {
     private long nextBatchAtNanos;
 
     /** Starts or extends the throttling. Does nothing unless this replica is primary and the node is its learner. */
-    synchronized void wanted(NodeId node, Status status, long nowNanos) {
+    synchronized void startOrExtend(NodeId node, Status status, long nowNanos) {
         if (status.role() != Status.Role.PRIMARY || !status.membership().isLearner(node)) {
             return;
         }
@@ -52,7 +55,7 @@ final class WriteThrottle {
             nextBatchAtNanos = nowNanos;
             pressure = 0;
         }
-        endsAtNanos = nowNanos + LASTS.toNanos();
+        endsAtNanos = nowNanos + DURATION.toNanos();
     }
 
     /** The learner for which writes are slowed down now. */
@@ -74,10 +77,12 @@ final class WriteThrottle {
     }
 
     /**
+     * Adjusts the pressure to the learner's lag, at most once in each {@link #CHECK_INTERVAL}.
+     *
      * @param lag number of entries that the learner lacks; empty if it is not known, for example while the learner
      *     fetches a snapshot
      */
-    synchronized void look(OptionalLong lag, long nowNanos) {
+    synchronized void onLag(OptionalLong lag, long nowNanos) {
         if (learner.isEmpty() || nowNanos - checkAtNanos < 0) {
             return;
         }
@@ -95,7 +100,12 @@ final class WriteThrottle {
         return learner.isEmpty() ? nowNanos : nextBatchAtNanos;
     }
 
-    /** The maximum number of operations in the next batch, at least 1. */
+    /**
+     * The maximum number of operations in the next batch, at least 1.
+     *
+     * @param waiting the number of queued operations
+     * @param fitting the limit that applies without throttling
+     */
     synchronized int mostOperations(int waiting, int fitting) {
         if (learner.isEmpty()) {
             return fitting;
@@ -105,7 +115,7 @@ final class WriteThrottle {
         return Math.min(fitting, Math.max(least, (int) (fitting * (1 - pressure))));
     }
 
-    synchronized void batchWent(long nowNanos) {
+    synchronized void onBatchProposed(long nowNanos) {
         nextBatchAtNanos = nowNanos + (long) (pressure * MAX_GAP.toNanos());
     }
 }

@@ -1,17 +1,16 @@
 /**
- * The replicas of this node: the actors that connect the Raft core with the journal, the store and the network.
- * Start at {@link io.aitta.partition.replica.Replica}, whose {@code WaitingRequests} batches and forwards requests. Then read
- * {@code ReplicaLog}, which persists them, and {@code RaftEffects}, which applies them.
- * {@link io.aitta.partition.replica.ReplicaHost} starts and
- * removes replicas.
+ * The replicas of this node: the actors that connect the Raft core with the journal, the store and the network. Start
+ * at {@link io.aitta.partition.replica.Replica}, whose {@code WaitingRequests} batches and forwards requests. Then read
+ * {@code ReplicaLog}, which persists the writes, and {@code RaftEffects}, which applies them.
+ * {@link io.aitta.partition.replica.ReplicaHost} starts and removes replicas.
  *
  * <p>Two actors make a replica. {@code ReplicaLog} is event-sourced, and handles nothing while it persists.
  * {@code Replica} keeps batching, rejecting and forwarding requests meanwhile, and tells the other replicas when the
  * journal fails.
  *
- * <p>The entry of a large operation is one row of the journal, whatever its size, and nothing else is
- * sent to a secondary until that has acknowledged it. A large outcome stays in its session's row, and is read from
- * there if the batch comes again.
+ * <p>The log entry of a large operation is one row of the journal, whatever its size. Nothing else is sent to a
+ * secondary until the secondary has acknowledged that entry. A large outcome stays in the store, in the row of its
+ * write session, and is read from there if the batch is sent again.
  *
  * <h2>Snapshots</h2>
  *
@@ -22,31 +21,34 @@
  * <p>{@code SnapshotFetcher} requests chunks from the primary's {@code SnapshotServer}, and resumes at a key after an
  * interruption. Three limits set its speed: {@code SnapshotWindow} for the network and the heap, {@code SpareBandwidth}
  * for the disks and CPUs of both nodes, and {@code WritePacer} for the receiver's compactions. A crash before the flush
- * leaves the old rows, and one after it leaves a store that is ahead of its binlog, which {@code RaftNode.start} accepts.
- * A transfer begins again if either node restarts, or if the primary changes.
+ * leaves the old rows. A crash after the flush leaves a store that is ahead of its binlog, which {@code RaftNode.start}
+ * accepts. A transfer begins again if either node restarts, or if the primary changes.
  *
  * <h2>Rows that are not in memory</h2>
  *
- * <p>Neither actor waits for a slow disk to serve a request ({@code ColdReads}). A read that misses the caches leaves its
- * {@code ReadQueue} for the {@code IoThreads}, and the last of them serves it. A write that misses them is deferred, and
- * waits in its lane while {@code ColdWrites} has its rows loaded. {@code RowLoad} finds and loads the rows of both.
+ * <p>Neither actor waits for a slow disk to serve a request ({@code ColdReads}). A read that misses the caches leaves
+ * its {@code ReadQueue} for the {@code IoThreads}, and the I/O thread that loads its last row serves it. A write that
+ * misses the caches is deferred, and waits in its lane while {@code ColdWrites} has its rows loaded. {@code RowLoad}
+ * finds and loads the rows of both.
  *
  * <h2>Splits</h2>
  *
- * <p>A split begins with one epoch, which shrinks the parent and adds the child, once {@code MembershipAudit} has found
- * the group to match the topology. A series of splits is a partition count stored with the table.
+ * <p>A split begins with one topology epoch, which shrinks the parent and adds the child, once {@code MembershipAudit}
+ * has found the group to match the topology. To ask for a series of splits, the desired partition count is stored with
+ * the table.
  *
- * <p>It then becomes an entry in the parent's log, and moves no rows. The child is a new Raft group on the same nodes,
- * whose log continues from that entry. It inherits the parent's highest slots, revision, time and sessions.
+ * <p>The split then becomes an entry in the parent's log, and moves no rows. The child is a new Raft group on the same
+ * nodes, whose log continues from that entry. It inherits the parent's highest slots, revision, time and write
+ * sessions.
  *
  * <pre>{@code
  * topology has the child -> primary appends the split -> each replica applies it -> store is flushed -> child elects
  * }</pre>
  *
  * <p>No step is recorded: any primary that owns more slots than the topology gives it appends the entry
- * ({@code LocalSplits}). Requests for the child wait in {@code AbsentReplica}. The replica beside the parent's primary
- * stands for election at once, because nobody has promised a lease yet. The split is over when the child has reported a
- * primary; until then neither half moves.
+ * ({@code LocalSplits}). Requests for the child wait in {@code AbsentReplica}. The child's replica on the node of the
+ * parent's primary stands for election at once, because nobody has promised a lease yet. The split is over when the
+ * child has reported a primary; until then neither half moves.
  *
  * <ul>
  *   <li><b>The store decides who owns a key</b>, not the topology. An operation or read that touches a foreign row is
@@ -57,12 +59,13 @@
  *       rows.
  *   <li><b>A child without data waits</b> while an ancestor on its node may still own its slots. A split never
  *       overwrites a child.
- *   <li><b>A snapshot may skip splits.</b> If the receiver has such an entry in its log, it applies it first, so every
- *       replica of the entry's majority keeps the child's rows. Otherwise the child starts as an initial voter with an
- *       empty log: it votes, never stands for election, and gets its own snapshot. On a rebuilt or restored disk it
- *       does not vote either.
- *   <li><b>Forced recovery</b> from before a split repeats it. That child is discarded if a node with the original one
- *       is alive, and otherwise starts when it is recovered too.
+ *   <li><b>A snapshot may skip splits.</b> If the receiver has the entry of such a split in its log, it applies the
+ *       entry before it installs the snapshot, so every replica of the majority that committed the split keeps the
+ *       child's rows. Otherwise the child starts as an initial voter with an empty log: it votes, never stands for
+ *       election, and gets its own snapshot. On a rebuilt or restored disk it does not vote either.
+ *   <li><b>Forced recovery</b> of a parent to a state before a split repeats the split. The duplicate child is
+ *       discarded if a node with the original child is alive. Otherwise it starts once the child partition is recovered
+ *       by force too.
  * </ul>
  *
  * <h2>Where things are decided</h2>

@@ -28,10 +28,10 @@ class OpenScansTest {
     @Test
     void aSnapshotHasOneUserAtATime() {
         var snapshot = open(PARTITION);
-        assertThat(openScans.take(snapshot.number(), PARTITION)).isEqualTo(Taken.InUse.INSTANCE);
+        assertThat(openScans.acquire(snapshot.number(), PARTITION)).isEqualTo(Taken.InUse.INSTANCE);
         openScans.giveBack(snapshot);
-        assertThat(openScans.take(snapshot.number(), OTHER)).isEqualTo(Taken.Gone.INSTANCE);
-        assertThat(openScans.take(snapshot.number(), PARTITION)).isEqualTo(new Taken.Yours(snapshot));
+        assertThat(openScans.acquire(snapshot.number(), OTHER)).isEqualTo(Taken.Gone.INSTANCE);
+        assertThat(openScans.acquire(snapshot.number(), PARTITION)).isEqualTo(new Taken.Acquired(snapshot));
     }
 
     @Test
@@ -39,13 +39,13 @@ class OpenScansTest {
         var first = kept(PARTITION);
         var second = kept(PARTITION);
         var third = kept(PARTITION);
-        openScans.take(first.number(), PARTITION);
+        openScans.acquire(first.number(), PARTITION);
         openScans.giveBack(first);
         kept(PARTITION);
         assertThat(openScans.size()).isEqualTo(3);
-        assertThat(openScans.take(second.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
-        assertThat(openScans.take(first.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
-        assertThat(openScans.take(third.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
+        assertThat(openScans.acquire(second.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
+        assertThat(openScans.acquire(first.number(), PARTITION)).isInstanceOf(Taken.Acquired.class);
+        assertThat(openScans.acquire(third.number(), PARTITION)).isInstanceOf(Taken.Acquired.class);
         assertThat(open).hasSize(3);
     }
 
@@ -56,7 +56,7 @@ class OpenScansTest {
         var third = open(PARTITION);
         assertThat(openScans.open(PARTITION)).isEqualTo(Taken.InUse.INSTANCE);
         openScans.end(third);
-        assertThat(openScans.open(PARTITION)).isInstanceOf(Taken.Yours.class);
+        assertThat(openScans.open(PARTITION)).isInstanceOf(Taken.Acquired.class);
     }
 
     @Test
@@ -65,7 +65,7 @@ class OpenScansTest {
         kept(PARTITION);
         var inUse = open(PARTITION);
         now.addAndGet(Duration.ofSeconds(20).toNanos());
-        openScans.take(used.number(), PARTITION);
+        openScans.acquire(used.number(), PARTITION);
         openScans.giveBack(used);
         now.addAndGet(Duration.ofSeconds(11).toNanos());
         openScans.endUnused();
@@ -84,7 +84,7 @@ class OpenScansTest {
         var other = kept(OTHER);
         openScans.endAllOf(PARTITION);
         assertThat(open).hasSize(2);
-        assertThat(openScans.take(unused.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
+        assertThat(openScans.acquire(unused.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
         openScans.giveBack(inUse);
         assertThat(open).hasSize(1);
         openScans.release(other.number(), OTHER);
@@ -99,19 +99,19 @@ class OpenScansTest {
         var unused = kept(PARTITION);
         now.addAndGet(OpenScans.KEEP_FINISHED.toNanos() - 1);
         openScans.endUnused();
-        assertThat(openScans.take(finished.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
+        assertThat(openScans.acquire(finished.number(), PARTITION)).isInstanceOf(Taken.Acquired.class);
         openScans.finish(finished);
         now.addAndGet(OpenScans.KEEP_FINISHED.toNanos());
         openScans.endUnused();
-        assertThat(openScans.take(finished.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
+        assertThat(openScans.acquire(finished.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
 
         var second = open(PARTITION);
         var third = open(PARTITION);
         openScans.giveBack(third);
         openScans.finish(second);
         kept(PARTITION);
-        assertThat(openScans.take(second.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
-        assertThat(openScans.take(unused.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
+        assertThat(openScans.acquire(second.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
+        assertThat(openScans.acquire(unused.number(), PARTITION)).isInstanceOf(Taken.Acquired.class);
         assertThat(open).hasSize(3);
     }
 
@@ -122,7 +122,7 @@ class OpenScansTest {
     }
 
     private Snapshot open(PartitionId partition) {
-        var snapshot = ((Taken.Yours) openScans.open(partition)).snapshot();
+        var snapshot = ((Taken.Acquired) openScans.open(partition)).snapshot();
         snapshot.opened(new FakeView());
         return snapshot;
     }

@@ -545,7 +545,7 @@ class ReplicaTest {
         assertThat(local.slowedFor()).isEmpty();
         slowDownFor(learner);
         assertThat(local.slowedFor()).contains(learner);
-        local.throttle.look(OptionalLong.of(1_000), System.nanoTime());
+        local.throttle.onLag(OptionalLong.of(1_000), System.nanoTime());
         write(1, false);
         assertThat(proposed()).containsExactly("1/0");
         front.tell(new Replica.Appended(List.of()));
@@ -554,7 +554,7 @@ class ReplicaTest {
     }
 
     private void slowDownFor(NodeId node) {
-        local.throttle.wanted(node, local.status().orElseThrow(), System.nanoTime());
+        local.throttle.startOrExtend(node, local.status().orElseThrow(), System.nanoTime());
     }
 
     // ---- reads --------------------------------------------------------------------------------------------------

@@ -101,7 +101,7 @@ class WriteQueueTest {
         queue.offer(write(1, List.of(new byte[1], new byte[9]), NOW + 1), WHOLE_HEAP);
         queue.offer(write(2, 2, 9), WHOLE_HEAP);
         var out = new ArrayList<Replica.Write>();
-        queue.takeOut(operation -> operation.length == 9, out::add);
+        queue.removeMatching(operation -> operation.length == 9, out::add);
         assertThat(out).extracting(Replica.Write::correlation).containsExactly(2L);
         assertThat(queue.count()).isEqualTo(2);
         assertThat(queue.bytes()).isEqualTo(10);

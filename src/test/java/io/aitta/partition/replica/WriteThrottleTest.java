@@ -37,11 +37,11 @@ class WriteThrottleTest {
 
     @Test
     void aLearnerThatKeepsUpCostsTheWritersNothing() {
-        throttle.wanted(N9, primary.get(), 0);
+        throttle.startOrExtend(N9, primary.get(), 0);
         for (long now = 0; now < 2_000 * MS; now += 10 * MS) {
             throttle.learner(primary, now);
-            throttle.look(OptionalLong.of(2), now);
-            throttle.batchWent(now);
+            throttle.onLag(OptionalLong.of(2), now);
+            throttle.onBatchProposed(now);
             assertThat(throttle.nextBatchAtNanos(now)).isEqualTo(now);
             assertThat(throttle.mostOperations(10, 1_000)).isEqualTo(1_000);
         }
@@ -49,9 +49,9 @@ class WriteThrottleTest {
 
     @Test
     void throttlingStopsUnlessItIsRenewed() {
-        throttle.wanted(N9, primary.get(), 0);
+        throttle.startOrExtend(N9, primary.get(), 0);
         assertThat(throttle.learner(primary, 2_999 * MS)).contains(N9);
-        throttle.wanted(N9, primary.get(), 2_999 * MS);
+        throttle.startOrExtend(N9, primary.get(), 2_999 * MS);
         assertThat(throttle.learner(primary, 5_998 * MS)).contains(N9);
         assertThat(throttle.learner(primary, 5_999 * MS)).isEmpty();
         assertThat(throttle.nextBatchAtNanos(7)).isEqualTo(7);
@@ -59,13 +59,13 @@ class WriteThrottleTest {
 
     @Test
     void throttlingStopsWithTheTermOrWhenTheNodeIsNoLongerALearner() {
-        throttle.wanted(N9, primary.get(), 0);
+        throttle.startOrExtend(N9, primary.get(), 0);
         assertThat(throttle.learner(Optional.of(status(2, List.of(N9))), 1)).isEmpty();
-        throttle.wanted(N9, primary.get(), 0);
+        throttle.startOrExtend(N9, primary.get(), 0);
         assertThat(throttle.learner(Optional.of(status(1, List.of())), 1)).isEmpty();
-        throttle.wanted(N9, primary.get(), 0);
+        throttle.startOrExtend(N9, primary.get(), 0);
         assertThat(throttle.learner(Optional.empty(), 1)).isEmpty();
-        throttle.wanted(N2, primary.get(), 0);
+        throttle.startOrExtend(N2, primary.get(), 0);
         assertThat(throttle.learner(primary, 1)).as("n2 is no learner").isEmpty();
     }
 
@@ -112,10 +112,10 @@ class WriteThrottleTest {
                 now += MS;
                 lag = Math.max(0, lag - 0.25);
                 if (throttled && ms % 1_000 == 1) {
-                    throttle.wanted(N9, primary.get(), now);
+                    throttle.startOrExtend(N9, primary.get(), now);
                 }
                 throttle.learner(primary, now);
-                throttle.look(OptionalLong.of((long) lag), now);
+                throttle.onLag(OptionalLong.of((long) lag), now);
                 if (throttle.nextBatchAtNanos(now) <= now) {
                     done += batch();
                 }
@@ -136,7 +136,7 @@ class WriteThrottleTest {
             }
             if (most > 0) {
                 lag++;
-                throttle.batchWent(now);
+                throttle.onBatchProposed(now);
             }
             return most;
         }

@@ -30,7 +30,7 @@ import java.util.function.Function;
 public final class AdminMessageModule extends SimpleModule {
     private static final long serialVersionUID = 1;
 
-    /** Written with the name of its class. */
+    /** A Jackson mix-in for a polymorphic type: each value is written together with the name of its class. */
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME)
     private interface OneOfSeveral {}
 

@@ -8,14 +8,15 @@ import io.aitta.storage.rocksdb.ContentDigest;
 /**
  * The digest of a replica's content, or the reason why there is none.
  *
- * @param index the log entry after which the replica was read; 0 if the entry is not applied yet
+ * @param index the index of the log entry with the {@link #marker}, right after which the replica was read; 0 if that
+ *     entry is not applied yet, or if the comparison has failed
  * @param content null unless {@code state} is DONE
  * @param message the error, if {@code state} is FAILED
  */
 public record Digest(State state, long index, long term, ContentDigest.Content content, String message)
         implements CborMessage {
     public enum State {
-        /** Waiting for the marker. */
+        /** The replica has not applied the comparison's {@link Digest#marker} yet. */
         WAITING,
         READING,
         DONE,
@@ -26,7 +27,11 @@ public record Digest(State state, long index, long term, ContentDigest.Content c
         return new Digest(State.FAILED, 0, 0, null, why);
     }
 
-    /** The marker of a comparison: an operation to write to the log. It changes no data. */
+    /**
+     * Returns the marker of a comparison: an operation that changes no data, and that the caller writes to the
+     * partition's log. Every replica computes its digest right after applying the marker, so all digests are of the
+     * same log index.
+     */
     public static byte[] marker(String comparison) {
         return Operations.marker(markerName(comparison));
     }

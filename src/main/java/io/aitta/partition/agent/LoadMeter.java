@@ -10,8 +10,8 @@ final class LoadMeter {
     private final SlidingWindow<Totals> window = new SlidingWindow<>();
 
     /**
-     * @param writes total number since the start
-     * @param reads total number since the start
+     * @param writes the total number of writes since the node started
+     * @param reads the total number of reads since the node started
      */
     void sample(long nowNanos, long writes, long reads) {
         window.sample(nowNanos, new Totals(writes, reads, ProcessResources.cpuNanos()));
@@ -26,7 +26,7 @@ final class LoadMeter {
         return window.perSecond(Totals::writes);
     }
 
-    /** 1 is one busy core. */
+    /** The CPU usage of the process, in cores: 1.0 means that one core is fully busy. */
     double cpuCores() {
         return window.perSecond(Totals::cpuNanos) / 1e9;
     }

@@ -79,7 +79,11 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     public sealed interface Command {}
 
-    /** @param limitMillis how long the caller waits */
+    /**
+     * Asks this node's primaries for reports on their groups.
+     *
+     * @param limitMillis how long the caller waits
+     */
     record GetReports(List<PartitionId> partitions, long limitMillis, ActorRef<Reports> replyTo)
             implements Command, CborMessage {}
 
@@ -88,7 +92,10 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     record PerformCommands(List<ReplicaCommand> commands, long limitMillis, ActorRef<Performed> replyTo)
             implements Command, CborMessage {}
 
-    /** The commands that were not started. */
+    /**
+     * The response to {@link PerformCommands}: the commands that were declined, or whose replica did not respond in
+     * time.
+     */
     record Performed(List<Declined> declined) implements CborMessage {}
 
     record GetStatus(NodeQuery query, ActorRef<Reported> replyTo) implements Command, CborMessage {}
@@ -112,9 +119,10 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      *
      * @param topology the newest topology that this node knows; never older than one returned before
      * @param disks {@link io.aitta.storage.rocksdb.DiskMonitor#disks}
-     * @param bytesAboveReserve {@link io.aitta.storage.rocksdb.DiskMonitor#bytesAboveReserve}, plus the space that the binlogs
-     *     would give up
-     * @param holdings supplies the part of the load that is read from the node's state; may block briefly on the disk
+     * @param bytesAboveReserve {@link io.aitta.storage.rocksdb.DiskMonitor#bytesAboveReserve}, plus the space that
+     *     trimming the binlogs could free
+     * @param holdings supplies the part of the {@link LoadReport} that describes what the node holds, such as its
+     *     tables and disk usage; may block briefly on the disk
      * @param certificates {@link io.aitta.security.Security#certificates}
      */
     public record Parts(
@@ -315,7 +323,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .forEach(lag -> report.putExpiryLagMillis(lag.getKey().toString(), lag.getValue()));
     }
 
-    /** Completes when the size of the journal is known, on another thread. */
+    /** Builds the node's load report. The stage completes on another thread, when the size of the journal is known. */
     private CompletionStage<LoadReport> load() {
         var report = node.holdings().get().toBuilder().putAllTraffic(traffic.traffic());
         replicas.primaryTransfers().forEach(nanos -> report.addPrimaryTransferMillis(nanos / 1e6));

@@ -95,7 +95,7 @@ public class NodeAgentClient {
         return CompletableFuture.allOf(asked).thenApply(all -> reports);
     }
 
-    /** Like {@link #statuses}, for the usage alone. */
+    /** Like {@link #statuses}, but asks only for the measurements of {@link UsageMeter}, and combines them. */
     public final CompletionStage<ClusterUsage> usage(Collection<NodeId> nodes, Duration limit) {
         var query = NodeQuery.newBuilder().setUsage(true).build();
         return statuses(nodes, node -> query, limit).thenApply(UsageMeter::combined);
@@ -104,8 +104,9 @@ public class NodeAgentClient {
     // ---- primaries ----------------------------------------------------------------------------------------------
 
     /**
-     * The reports of the node's primaries on their groups. Partitions with another primary are omitted. They are no
-     * part of the status, because each waits in its replica's queue behind the commands that were sent before.
+     * The reports of the node's primaries on their groups. Partitions with another primary are omitted. These reports
+     * are not part of {@link #status}, because each request for a report waits in its replica's queue behind the
+     * commands that were sent before.
      */
     public CompletionStage<List<PartitionReport>> reports(
             NodeId node, Collection<PartitionId> partitions, Duration limit) {

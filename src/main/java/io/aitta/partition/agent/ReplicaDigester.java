@@ -49,7 +49,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     private static final Duration KEPT = Duration.ofMinutes(5);
     private static final Duration TIDY = Duration.ofSeconds(5);
 
-    sealed interface Command permits GetDigest, Taken, NotTaken, Own {}
+    sealed interface Command permits GetDigest, Taken, NotTaken, Signal {}
 
     private record Key(PartitionId partition, String comparison) {}
 
@@ -57,7 +57,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
 
     private record NotTaken(Key key, String why) implements Command {}
 
-    private enum Own implements Command {
+    private enum Signal implements Command {
         READ_ON,
         TIDY
     }
@@ -86,7 +86,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     private final LocalReplicas replicas;
     private final SnapshotLimits limits;
     private final TimerScheduler<Command> timers;
-    /** The comparisons in progress, the oldest first. */
+    /** The comparisons that are in progress or whose results are still kept, the oldest first. */
     private final Map<Key, Run> runs = new LinkedHashMap<>();
 
     private final Deque<Run> toRead = new ArrayDeque<>();
@@ -105,7 +105,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         this.replicas = replicas;
         this.limits = limits;
         this.timers = timers;
-        timers.startTimerWithFixedDelay(Own.TIDY, TIDY);
+        timers.startTimerWithFixedDelay(Signal.TIDY, TIDY);
     }
 
     @Override
@@ -114,8 +114,8 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
                 .onMessage(GetDigest.class, this::onAsk)
                 .onMessage(Taken.class, this::onTaken)
                 .onMessage(NotTaken.class, this::onNotTaken)
-                .onMessageEquals(Own.READ_ON, this::onReadOn)
-                .onMessageEquals(Own.TIDY, this::onTidy)
+                .onMessageEquals(Signal.READ_ON, this::onReadOn)
+                .onMessageEquals(Signal.TIDY, this::onTidy)
                 .onSignal(PostStop.class, stop -> onPostStop())
                 .build();
     }
@@ -151,27 +151,27 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         var run = new Run(key);
         var marker = Digest.markerName(key.comparison());
         var self = getContext().getSelf();
-        var look = new Consumer<Entry>() {
+        var markerListener = new Consumer<Entry>() {
             @Override
             public void accept(Entry entry) {
                 if (entry.command() instanceof Data data
                         && EffectsCodec.decode(data.batch()).getMarkersList().contains(marker)) {
                     replica.appliedListeners().remove(this);
-                    self.tell(take(key, replica));
+                    self.tell(takeSnapshot(key, replica));
                 }
             }
         };
-        run.stopWaiting = () -> replica.appliedListeners().remove(look);
-        replica.appliedListeners().add(look);
+        run.stopWaiting = () -> replica.appliedListeners().remove(markerListener);
+        replica.appliedListeners().add(markerListener);
         runs.put(key, run);
         return run.now;
     }
 
     /**
-     * Takes the snapshot, on the thread that applies entries. If the store fails, the replica notices with the next
-     * entry.
+     * Takes the snapshot, on the thread that applies entries. A failure of the store only fails the comparison here;
+     * the replica itself notices the failure when it applies its next entry.
      */
-    private static Command take(Key key, LocalReplica replica) {
+    private static Command takeSnapshot(Key key, LocalReplica replica) {
         try {
             return new Taken(key, replica.store().view());
         } catch (StoreException failure) {
@@ -192,7 +192,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         run.now = new Digest(State.READING, applyState.getAppliedIndex(), applyState.getAppliedTerm(), null, "");
         toRead.add(run);
         if (toRead.size() == 1) {
-            getContext().getSelf().tell(Own.READ_ON);
+            getContext().getSelf().tell(Signal.READ_ON);
         }
         return this;
     }
@@ -218,9 +218,9 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         if (!toRead.isEmpty()) {
             long pause = limits.comparing().nanosAfter((int) (run.digest.bytes() - before), System.nanoTime());
             if (pause > 0) {
-                timers.startSingleTimer(Own.READ_ON, Own.READ_ON, Duration.ofNanos(pause));
+                timers.startSingleTimer(Signal.READ_ON, Signal.READ_ON, Duration.ofNanos(pause));
             } else {
-                getContext().getSelf().tell(Own.READ_ON);
+                getContext().getSelf().tell(Signal.READ_ON);
             }
         }
         return this;

@@ -30,19 +30,25 @@ import org.slf4j.LoggerFactory;
 public final class UsageMeter {
     private static final Logger LOG = LoggerFactory.getLogger(UsageMeter.class);
 
-    // This many fit into a message. The largest ones are reported.
+    // A report must fit into one message, so it lists only this many of the largest replicas and primaries.
     private static final int MAX_REPLICAS = 10_000;
     private static final int MAX_PRIMARIES = 2_000;
 
     private static final long NEGLIGIBLE_BYTES = 64 << 10;
 
-    /** The share of a replica thread that must be free to make use of an idle core. */
+    /**
+     * An idle core is reported only if the replica dispatcher could use it: the spare capacity of its threads must add
+     * up to this fraction of one thread.
+     */
     private static final double FREE_THREAD = 0.75;
 
     private final NodeAgent.Parts node;
     private final int replicaThreads;
 
-    /** Of the whole machine or container, since other processes take cores too. Averaged over a few seconds. */
+    /**
+     * The number of idle cores, averaged over a few seconds. It is measured for the whole machine or container, because
+     * other processes use cores too.
+     */
     private double idleCores;
 
     UsageMeter(NodeAgent.Parts node, int replicaThreads) {
@@ -50,7 +56,7 @@ public final class UsageMeter {
         this.replicaThreads = replicaThreads;
     }
 
-    /** Call it about once a second. */
+    /** Samples the load of the replicas and the CPUs. Call it about once a second. */
     void sample(long nowNanos) {
         node.replicas().all().forEach(replica -> replica.load().tick(nowNanos));
         if (ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system) {
@@ -64,7 +70,8 @@ public final class UsageMeter {
         var report = UsageReport.newBuilder();
         Map<PartitionId, Long> sizes = Map.of();
         try {
-            // Read before the sizes, so that a size from before a split is never reported for a half.
+            // Read the slots before the sizes. Otherwise a split in between would report the size of the whole
+            // partition for half of its slots.
             var owned = new HashMap<LocalReplica, SlotRange>();
             node.replicas().all().stream()
                     .filter(LocalReplica::isPrimary)
@@ -103,7 +110,8 @@ public final class UsageMeter {
     }
 
     private PrimaryUsage primary(LocalReplica replica, SlotRange slots, long bytes) {
-        // This takes a lookup in the indexes of all levels for each bucket, and only matters for splits.
+        // Finding the largest bucket takes a lookup in the indexes of all RocksDB levels for each bucket, and only
+        // matters for splits.
         boolean needsBuckets = bytes > NEGLIGIBLE_BYTES && isSharded(replica.id());
         var usage = PrimaryUsage.newBuilder()
                 .setFirstSlot(slots.first())
@@ -125,7 +133,7 @@ public final class UsageMeter {
                 .orElse(true);
     }
 
-    /** Combines the measurements of several nodes. Reports without them are ignored. */
+    /** Combines the measurements of several nodes. Reports without a usage section are ignored. */
     public static ClusterUsage combined(Map<NodeId, NodeReport> reports) {
         var available = new HashMap<NodeId, Long>();
         var sizes = new HashMap<PartitionId, Long>();

@@ -16,22 +16,26 @@ import java.util.function.Consumer;
  */
 public interface ChangeAccess {
     sealed interface Response {
-        /** The changes. Without entries nothing has changed in the span, but {@code afterIndex} moves on. */
+        /**
+         * The requested changes. If there are no entries, nothing has changed in the span, and the response only gives
+         * the caller a newer {@code afterIndex} for its next request.
+         */
         record Changed(ChangeLog.Changes changes) implements Response {}
 
         /**
-         * The range of changes that are kept. The response to {@link #where}, and also to {@link #changes} if the
-         * requested changes are no longer kept.
+         * The range of log indexes whose changes are retained. It is the response to {@link #where}, and also to
+         * {@link #changes} if the requested changes are no longer retained.
          *
          * @param oldestAfter the oldest {@code afterIndex} that is accepted
          * @param index the index up to which the responding replica has applied the log
-         * @param slots those that the partition owned at that index
+         * @param slots the slots that the partition owned at that index
          */
         record Kept(long oldestAfter, long index, SlotRange slots) implements Response {}
 
         /**
-         * PARTITION_NOT_FOUND; NO_QUORUM if, for a while, no replica could be reached that gets new entries; NO_PRIMARY if there was
-         * no primary, or the changes could not be read.
+         * The request has failed. The reason is PARTITION_NOT_FOUND if the partition was removed; NO_QUORUM if, for a
+         * while, no replica that receives new entries could be reached; NO_PRIMARY if there was no primary, or the
+         * changes could not be read.
          */
         record Rejected(PartitionAccess.Rejection rejection) implements Response {}
     }
@@ -44,15 +48,16 @@ public interface ChangeAccess {
     }
 
     /**
-     * Asks for the range of changes that are kept for a partition now.
+     * Asks for the range of log indexes whose changes the partition retains now.
      *
      * @param then called once, by any thread, with {@link Response.Kept} or {@link Response.Rejected}; must not block
      */
     Asked where(PartitionId partition, Consumer<Response> then);
 
     /**
-     * Asks for the changes that entries after an index made in a span. The response waits until there is a change, or
-     * until a replica has applied the log up to {@code afterIndex}.
+     * Asks for the changes that entries after an index made in a span. The response comes when there is such a change,
+     * or when the log has grown so much without one that the caller should advance its index. If no replica has applied
+     * the log up to {@code afterIndex} yet, the request waits for that too.
      *
      * @param afterIndex at least 0
      * @param maxBytes approximate maximum size of the response; the changes of one entry are never split

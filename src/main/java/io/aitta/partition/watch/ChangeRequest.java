@@ -9,9 +9,15 @@ final class ChangeRequest {
     final int maxBytes;
     /** The log index up to which the watcher has seen changes. */
     final long askedAfter;
-    /** Changes up to this index were checked, and none matched. */
+    /**
+     * The index up to which the log was searched without finding a change in the span. It starts at
+     * {@link #askedAfter}.
+     */
     long after;
-    /** Since when its own reads fail; 0 if they do not. */
+    /**
+     * The {@link System#nanoTime()} since which the lookups for this request have been failing; 0 if the last lookup
+     * did not fail.
+     */
     long failingSinceNanos;
 
     private final Consumer<ChangeAccess.Response> then;

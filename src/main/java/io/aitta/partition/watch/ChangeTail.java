@@ -26,7 +26,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Serves all watchers of one partition on this node. Requests that have reached the end of the log wait in
- * {@link ChangeWaiters}, and one long poll reads new changes for all of them. The others each look up their changes.
+ * {@link ChangeWaiters}, and one long poll reads new changes for all of them. A request that is further behind gets a
+ * read of its own, called a lookup.
  *
  * <p>Each read is routed by itself, and a log index means the same on every replica, so failovers and moves need no
  * handling here. If reads fail for a while, the requests are rejected, so that the watchers can go to another node.
@@ -34,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * <p>Any thread may call {@link #ask}. Everything else runs in {@link #run}, one task at a time.
  */
 final class ChangeTail {
-    /** The approximate size of changes that are read together. */
+    /** The approximate maximum size of the changes that one long poll returns. */
     static final int READ_BYTES = 256 << 10;
 
     private static final int MAX_LOOKUPS = 8;
@@ -47,20 +48,24 @@ final class ChangeTail {
     private final ChangeTails.Timeouts timeouts;
     private final Consumer<ChangeTail> drop;
 
-    // A request is in one of these three until it is completed or canceled.
+    // Until it is completed or canceled, a request is in one of these three: it waits for new changes, waits for its
+    // turn to be looked up, or has a lookup in progress.
     private final ChangeWaiters waiters;
     private final Set<ChangeRequest> queued = new LinkedHashSet<>();
     private final Set<ChangeRequest> lookingUp = new LinkedHashSet<>();
 
-    /** The lookups in flight or pausing, including those of canceled requests. */
+    /** The number of lookups that are in flight or waiting for a retry, including the lookups of canceled requests. */
     private int lookups;
 
     private boolean isPolling;
     private boolean isIdleCheckDue;
-    /** Since when reads fail; 0 if they do not. */
+    /** The {@link System#nanoTime()} since which reads of the partition have been failing; 0 if they succeed. */
     private long failingSinceNanos;
 
-    /** @param drop stops sending requests to this tail. It still serves those that arrive */
+    /**
+     * @param drop unregisters this tail, so that new requests go to a new tail. This tail still serves requests that
+     *     are already on their way
+     */
     ChangeTail(
             PartitionId id,
             PartitionAccess partitions,
@@ -152,8 +157,8 @@ final class ChangeTail {
     // ---- reading ------------------------------------------------------------------------------------------------
 
     /**
-     * Reads from the nearest replica that is live and has reached {@code index}. Without a majority there is none, and
-     * any replica may deliver the changes that it still has.
+     * Reads from the nearest replica that receives new entries and has applied the log up to {@code index}. If the
+     * group has no majority, there is no such replica, and any replica may deliver the changes that it still has.
      */
     private void read(Query.Changes query, long index, Consumer<ChangesReply> then) {
         read(query, new ReadLevel.Live(index))
@@ -171,14 +176,19 @@ final class ChangeTail {
                 }));
     }
 
-    /** A replica that may be cut off cannot tell that nothing has changed, so an empty page is no result. */
+    /**
+     * Falls back to any replica. That replica may be cut off from its group and cannot tell that nothing has changed,
+     * so if it has no newer entries, the result is the rejection {@code otherwise}.
+     */
     private CompletionStage<ChangesReply> readStale(Query.Changes query, Rejection otherwise) {
         return read(new Query.Changes(query.after(), query.span(), query.maxBytes(), false), ReadLevel.EVENTUAL)
                 .thenApply(reply ->
                         reply instanceof ChangesReply.Page page && page.index() <= query.after() ? otherwise : reply);
     }
 
-    /** Each replica trims its binlog by itself, so the primary may still have changes that the nearest one lacks. */
+    /**
+     * Each replica trims its binlog by itself, so the primary may still have changes that the nearest replica lacks.
+     */
     private CompletionStage<ChangesReply> readFromPrimary(Query.Changes query, ChangesReply otherwise) {
         return read(new Query.Changes(query.after(), query.span(), query.maxBytes(), false), ReadLevel.STRONG)
                 .thenApply(reply -> reply instanceof ChangesReply.Page ? reply : otherwise);
@@ -200,7 +210,7 @@ final class ChangeTail {
             isPolling = false;
             failingSinceNanos = 0;
             if (reply instanceof ChangesReply.Page page && page.index() >= waiters.tail()) {
-                waiters.take(page.changes());
+                waiters.onNewChanges(page.changes());
             } else {
                 // The changes after the tail are no longer retained, or a forced recovery has shortened the log.
                 waiters.beginAt(indexOf(reply));
@@ -222,14 +232,14 @@ final class ChangeTail {
             request.failingSinceNanos = 0;
             if (!isPolling) {
                 failingSinceNanos = 0;
-                // Nobody waits for the changes up to there.
+                // No poll is running, so no request is waiting, and the tail may skip ahead to the replica's index.
                 waiters.beginAt(indexOf(reply));
             }
             if (reply instanceof ChangesReply.Page page && page.index() < index && !waiters.reaches(request.after)) {
                 // Even the primary is behind the tail. The next poll moves the tail back.
                 retryLater(request);
             } else if (endLookup(request)) {
-                take(request, reply);
+                onLookupResponse(request, reply);
             }
         });
     }
@@ -240,7 +250,7 @@ final class ChangeTail {
         return lookingUp.remove(request);
     }
 
-    private void take(ChangeRequest request, ChangesReply reply) {
+    private void onLookupResponse(ChangeRequest request, ChangesReply reply) {
         if (reply instanceof ChangesReply.Kept kept) {
             request.respond(new Response.Kept(kept.oldestAfter(), kept.index(), kept.slots()));
             return;
@@ -260,7 +270,10 @@ final class ChangeTail {
 
     // ---- failures -----------------------------------------------------------------------------------------------
 
-    /** Old changes may be unreadable while new ones are not. Then only this request is rejected. */
+    /**
+     * Handles a failed lookup: retries it, and rejects the request if its lookups have failed for too long. Old changes
+     * may be unreadable while new changes are readable, in which case only this request is rejected.
+     */
     private void failed(ChangeRequest request, Rejection cause) {
         if (request.failingSinceNanos == 0) {
             request.failingSinceNanos = System.nanoTime();
@@ -296,7 +309,11 @@ final class ChangeTail {
         return System.nanoTime() - sinceNanos > timeouts.unavailable().toNanos();
     }
 
-    /** A read's deadline or overload is not the watcher's, who should resume at another node. */
+    /**
+     * The rejection for watchers after reads have failed for too long. Reasons such as DEADLINE_EXCEEDED or OVERLOADED
+     * concern this node's own read, not the watcher's request. They become NO_QUORUM, so that the watcher resumes at
+     * another node.
+     */
     private Rejection unavailable(Rejection cause) {
         return cause.reason() == ErrorReason.PARTITION_NOT_FOUND || cause.reason() == ErrorReason.NO_PRIMARY
                 ? cause

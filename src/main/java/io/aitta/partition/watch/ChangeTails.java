@@ -20,7 +20,7 @@ public final class ChangeTails implements ChangeAccess {
      * @param read the deadline of a read; a long poll waits for half of it
      * @param retry the pause after a read has failed
      * @param unavailable how long reads may fail before the requests are rejected
-     * @param idle a tail that has no requests is dropped if it has none this much later either
+     * @param idle how long after becoming idle a tail is checked again, and dropped if it has no requests then
      */
     record Timeouts(Duration read, Duration retry, Duration unavailable, Duration idle) {
         static final Timeouts NORMAL = new Timeouts(

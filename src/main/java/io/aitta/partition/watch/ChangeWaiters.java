@@ -19,10 +19,10 @@ import java.util.stream.Stream;
  * changed. Not thread-safe.
  */
 final class ChangeWaiters {
-    /** The most heap that one partition uses for its new changes, for watchers that ask slightly late. */
+    /** The maximum heap for the recent changes of one partition. They are kept for watchers that ask slightly late. */
     static final long RECENT_BYTES = 1 << 20;
 
-    /** The approximate heap of a decoded entry, and of each of its changes, apart from their bytes. */
+    /** The approximate heap overhead of a decoded entry, and of each change in it, beyond the serialized size. */
     private static final int OVERHEAD_BYTES = 256;
 
     /**
@@ -43,17 +43,23 @@ final class ChangeWaiters {
 
     private boolean isClosed;
 
-    /** Nothing is reached before {@link #beginAt}. */
+    /**
+     * The index after which {@link #recent} has all changes. It is {@link Long#MAX_VALUE} until the first
+     * {@link #beginAt}, so that {@link #reaches} is false for every index.
+     */
     private long recentAfter = Long.MAX_VALUE;
 
-    /** No request asks from a higher index. */
+    /** An upper bound for {@link ChangeRequest#after} of all waiting requests. */
     private long furthest;
 
     private long tail;
     private long progressAt;
     private long bytesSinceProgress;
 
-    /** @param pool for the new changes of all partitions. While it is full, a partition keeps fewer of them or none */
+    /**
+     * @param pool the heap pool for the recent changes of all partitions. While the pool is full, a partition keeps
+     *     fewer changes or none
+     */
     ChangeWaiters(HeapPool pool) {
         memory = pool.newCharge();
     }
@@ -78,7 +84,7 @@ final class ChangeWaiters {
         return after >= recentAfter && recentAfter <= tail;
     }
 
-    /** Starts from another index, without knowledge of earlier changes. */
+    /** Moves the tail to {@code index}, and discards the changes in memory. */
     void beginAt(long index) {
         recent.clear();
         memory.set(0);
@@ -119,7 +125,7 @@ final class ChangeWaiters {
         return all;
     }
 
-    /** The highest index from which a request asks, and at least {@link #tail}. */
+    /** The highest {@link ChangeRequest#after} of the waiting requests, or {@link #tail} if that is higher. */
     long furthest() {
         if (furthest > tail) {
             furthest = all().mapToLong(request -> request.after).max().orElse(0);
@@ -143,8 +149,12 @@ final class ChangeWaiters {
 
     // ---- new changes --------------------------------------------------------------------------------------------
 
-    /** @param news all changes after {@link #tail}, of any key */
-    void take(Changes news) {
+    /**
+     * Advances the tail, and responds to the waiting requests whose spans have changed.
+     *
+     * @param news the next changes after {@link #tail}, for all keys of the partition
+     */
+    void onNewChanges(Changes news) {
         remember(news);
         if (!news.entries().isEmpty()) {
             var touched = new LinkedHashSet<>(ranges.keySet());
@@ -162,7 +172,7 @@ final class ChangeWaiters {
                     }
                 }));
             }
-            touched.forEach(span -> show(span, news));
+            touched.forEach(span -> respondToWaiters(span, news));
         }
         tail = news.lookedAtTo();
         if (tail - progressAt >= PROGRESS_ENTRIES || bytesSinceProgress >= PROGRESS_BYTES) {
@@ -193,7 +203,7 @@ final class ChangeWaiters {
                 + OVERHEAD_BYTES * (1L + entry.changes().getChangesCount());
     }
 
-    private void show(KeySpan span, Changes news) {
+    private void respondToWaiters(KeySpan span, Changes news) {
         var group = groups(span).get(span);
         if (group.isEmpty()) {
             return;

@@ -25,7 +25,7 @@ class ChangeWaitersTest {
         var entry = new Changed(1, StoredChanges.newBuilder().addChanges(change).build());
         for (var partition : partitions) {
             partition.beginAt(0);
-            partition.take(new Changes(List.of(entry), 1));
+            partition.onNewChanges(new Changes(List.of(entry), 1));
         }
 
         assertThat(share.usedBytes()).isBetween(LIMIT / 2L, (long) LIMIT);

@@ -75,20 +75,18 @@ final class LaneWaiters {
     }
 
     void requeue(QueuedWait waiter) {
-        if (!waiter.isQueued) {
-            waiter.isQueued = true;
+        if (waiter.isWaiting()) {
+            waiter.onRequeued();
             lane.add(waiter);
         }
     }
 
     /** If this is the response to a cancellation, the waiter was served before, and its delivery follows. */
     void registered(QueuedWait waiter, Waiting waiting) {
-        waiter.isQueued = false;
+        boolean mustSendAgain = waiter.onWaiting(waiting);
         acknowledgedBelow = Math.max(acknowledgedBelow, waiter.acknowledgesBelow);
-        waiter.epoch = waiting.getEpoch();
-        waiter.since = waiter.since == 0 ? waiting.getSince() : waiter.since;
         learn(waiting.getEpoch());
-        if (waiter.epoch < epoch || waiter.mustTryAgain || waiter.mustCancel() && !waiter.wasSentAsCancel) {
+        if (mustSendAgain || waiter.epoch < epoch) {
             requeue(waiter);
         }
         poll();
@@ -102,7 +100,7 @@ final class LaneWaiters {
     }
 
     void sweep(long nowNanos) {
-        waiters.values().stream().filter(waiter -> !waiter.isQueued).forEach(waiter -> lane.expire(waiter, nowNanos));
+        waiters.values().stream().filter(QueuedWait::isWaiting).forEach(waiter -> lane.expire(waiter, nowNanos));
         if (acknowledgedBelow < deliveredBelow && !isAcknowledging) {
             acknowledge(deliveredBelow, nowNanos);
         }
@@ -165,7 +163,7 @@ final class LaneWaiters {
             }
             var reply = new WriteReply.Done(delivery.getOutcome().toByteArray(), index);
             if (reply.is(Outcome.KindCase.WAITING)) {
-                waiter.mustTryAgain = true;
+                waiter.onRetryRequested();
                 requeue(waiter);
             } else {
                 end(waiter, reply);

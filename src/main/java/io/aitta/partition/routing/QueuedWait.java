@@ -5,54 +5,114 @@ import io.aitta.partition.replica.PartitionAccess.Response;
 import io.aitta.partition.replica.PartitionAccess.Write;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Waiting;
 import java.util.function.Consumer;
 
 /**
- * A blocking command. It passes through its lane's queue to register, again whenever the primary has forgotten it, and to
- * cancel. It stays until the primary has said that it is over, even if the caller was told of an unknown outcome: otherwise
- * elements would be popped for nobody.
+ * A blocking command, such as BLPOP, in a {@link Lane}: a <em>waiter</em>. It passes through the lane's queue to
+ * register at the primary, to register again whenever the primary has forgotten it, and to cancel its registration.
+ *
+ * <p>A waiter that may be registered stays in its lane until the primary has ended it, even if the caller was already
+ * told that the outcome is unknown. Otherwise the primary would pop elements that nobody receives.
+ *
+ * <p>Two state machines describe a waiter: {@link State} is its exchange with the primary, and {@link Intent} is what
+ * its caller wants. They are independent, because the caller may cancel at any time, even after the wait has ended.
  */
 final class QueuedWait extends QueuedWrite {
-    /** Unique among those of its {@link #home}. */
+    /**
+     * How far the exchange with the primary has come. A new waiter is {@link #QUEUED}.
+     *
+     * <pre>
+     * from              event                                            to
+     * QUEUED, sent      the waiter joins a batch                         CANCELING if mustCancel(), else REGISTERING
+     * sent              a poll brings the request to register again      RETRY_PENDING
+     * sent              the primary responds "waiting"                   WAITING
+     * WAITING           the waiter must register again, or be canceled   QUEUED
+     * all but ENDED     the final response, or the table is dropped      ENDED
+     * </pre>
+     *
+     * <p>"Sent" stands for REGISTERING, CANCELING and RETRY_PENDING. If the waiter's batch returns to the queue, the
+     * waiter keeps such a state until it joins the next batch. A waiter that no primary has, and whose caller has a
+     * response (for example, because its deadline has passed), is dropped from the queue without reaching ENDED.
+     */
+    private enum State {
+        /** In the lane's queue. Whether a registration or a cancellation is sent is decided when it joins a batch. */
+        QUEUED,
+
+        /** Sent as a registration: the primary runs the command, and keeps the waiter if the command finds nothing. */
+        REGISTERING,
+
+        /** Sent as a cancellation. */
+        CANCELING,
+
+        /**
+         * Sent, and a poll has since brought the primary's request to register again. The poll may have overtaken the
+         * response to the batch, so the waiter is queued again if that response is "waiting".
+         */
+        RETRY_PENDING,
+
+        /** In no queue and no batch. The primary has responded "waiting", and a poll will bring the result. */
+        WAITING,
+
+        /** The wait is over, and the waiter is never sent again. */
+        ENDED
+    }
+
+    /** What the caller wants. It only moves forward: from WAIT to CANCEL, and from either of them to ABANDON. */
+    private enum Intent {
+        /** The caller waits for a result. */
+        WAIT,
+
+        /** The caller wants the wait to end, for example at its timeout, but accepts a result that came first. */
+        CANCEL,
+
+        /** The caller wants the wait to end, and no client will get a result, so popped elements must be put back. */
+        ABANDON
+    }
+
+    /** Identifies this waiter to the primary. Unique within its {@link #home}, which assigns it. */
     int id;
 
-    /** Those of the lane at whose primary it may be registered; null if there is none. */
+    /**
+     * The waiters of the lane that has sent this command to its primary. Null whenever no primary can have the command:
+     * before it is sent, after an attempt that is known to have left no registration, and after the wait has ended.
+     */
     LaneWaiters home;
 
-    /** Whether it is in a queue or a batch. */
-    boolean isQueued = true;
+    private State state = State.QUEUED;
+    private Intent intent = Intent.WAIT;
 
-    /** Whether the primary has said that it is over. */
-    boolean isOver;
-
-    boolean isCanceled;
-    boolean wasSentAsCancel;
-
-    /** Whether the caller has promised that no client gets the result. */
-    private boolean isAbandoned;
-
-    /** The result that the caller was given, and may still abandon; null if there is none. */
+    /**
+     * The primary's result, kept so that its elements can be put back if the caller abandons it later. Null before the
+     * result arrives, and after the put-back.
+     */
     private WriteReply.Done result;
 
-    /** Whether the primary has told it to try again since it was last sent. */
-    boolean mustTryAgain;
-
-    /** The deliveries that it acknowledged when it was last sent. */
+    /**
+     * The {@code Wait.delivered_below} with which this waiter was last sent. The response "waiting" shows that the
+     * primary has received this acknowledgement of the lane's earlier deliveries.
+     */
     long acknowledgesBelow;
 
-    /** The epoch of its registration. */
+    /** The waiter epoch (see {@link LaneWaiters}) in which the primary last registered this waiter; 0 if none. */
     long epoch;
 
-    /** See {@code Wait.since}; 0 until its first attempt has found nothing. */
+    /**
+     * The position in the log at which the command began to wait; 0 until its first attempt has found nothing. The
+     * primary serves waiters in this order, so sending it again keeps the waiter's place after a failover or split.
+     */
     volatile long since;
 
     QueuedWait(Write write, long deadlineNanos, Consumer<Response> observer) {
         super(new Call(false, true, 0, observer), 0, write, deadlineNanos);
     }
 
+    // ---- events from the caller ---------------------------------------------------------------------------------
+
+    /** See {@link io.aitta.partition.replica.PartitionAccess.Wait#cancel}. Only the first call has an effect. */
     void cancel(long cancelDeadlineNanos) {
-        if (!isCanceled) {
-            isCanceled = true;
+        if (intent == Intent.WAIT) {
+            intent = Intent.CANCEL;
             deadlineNanos = cancelDeadlineNanos;
             if (home != null) {
                 home.requeue(this);
@@ -60,18 +120,52 @@ final class QueuedWait extends QueuedWrite {
         }
     }
 
+    /** See {@link io.aitta.partition.replica.PartitionAccess.Wait#abandon}. */
     void abandon(long cancelDeadlineNanos, TableLanes table) {
-        isAbandoned = true;
         cancel(cancelDeadlineNanos);
+        intent = Intent.ABANDON;
         putBackResult(table);
     }
 
-    /** Takes the primary's final response. Must be called before the caller gets it. */
+    // ---- events from the lane and the primary -------------------------------------------------------------------
+
+    /** Whether the state is {@link State#WAITING}, the only one from which a waiter may be queued again. */
+    boolean isWaiting() {
+        return state == State.WAITING;
+    }
+
+    /** Records that the waiter, which must be {@linkplain #isWaiting waiting}, is added to its lane's queue again. */
+    void onRequeued() {
+        state = State.QUEUED;
+    }
+
+    /**
+     * Handles the response "waiting" to this waiter's registration or cancellation.
+     *
+     * @return whether the waiter must be queued again at once, because a retry or a cancellation became due while it
+     *     was in flight
+     */
+    boolean onWaiting(Waiting waiting) {
+        var previous = state;
+        state = State.WAITING;
+        epoch = waiting.getEpoch();
+        since = since == 0 ? waiting.getSince() : since;
+        return previous == State.RETRY_PENDING || previous != State.CANCELING && mustCancel();
+    }
+
+    /** Remembers the primary's request to register again, if the waiter is in flight and so cannot be queued now. */
+    void onRetryRequested() {
+        if (state == State.REGISTERING || state == State.CANCELING) {
+            state = State.RETRY_PENDING;
+        }
+    }
+
+    /** Handles the final response. Must be called before the caller gets that response. */
     void end(WriteReply reply, TableLanes table) {
-        isOver = true;
+        state = State.ENDED;
         result = reply instanceof WriteReply.Done done ? done : null;
-        // A caller that has its response already was told that the outcome is unknown.
-        if (isAbandoned || isComplete) {
+        // If the caller already has a response, it was told that the outcome is unknown, and will not see this result.
+        if (intent == Intent.ABANDON || isComplete) {
             putBackResult(table);
         }
     }
@@ -84,37 +178,44 @@ final class QueuedWait extends QueuedWrite {
         }
     }
 
-    /** A command makes its first attempt, however short its timeout is, unless nobody wants its result. */
-    boolean mustCancel() {
-        return isComplete || isAbandoned || isCanceled && since != 0;
+    /**
+     * Whether the next operation to send is a cancellation. A canceled command still makes its first attempt, so that a
+     * BLPOP with a very short timeout gets an element that is already there, unless no client would get the result.
+     */
+    private boolean mustCancel() {
+        return isComplete || intent == Intent.ABANDON || intent == Intent.CANCEL && since != 0;
     }
 
+    /** Returns a registration or a cancellation, and enters the matching state. Called each time it joins a batch. */
     @Override
     byte[] encode() {
         var wait = home.identity().setWaiter(id).setSince(since);
-        wasSentAsCancel = mustCancel();
-        mustTryAgain = false;
+        state = mustCancel() ? State.CANCELING : State.REGISTERING;
         acknowledgesBelow = wait.getDeliveredBelow();
-        return wasSentAsCancel
+        return state == State.CANCELING
                 ? Operation.newBuilder().setCancel(wait).build().toByteArray()
                 : Operations.with(write.operation(), Operation.newBuilder().setWait(wait));
     }
 
-    /** Only the first attempt, because a waiter that registers again must not lose its place. */
+    /** Only the first attempt may be deferred. Younger waiters would overtake one that is registering again. */
     @Override
     boolean mayBeDeferred() {
         return since == 0 && super.mayBeDeferred();
     }
 
+    /** A waiter that the primary may have is needed even after its caller has a response: it must still be canceled. */
     @Override
     boolean isNeeded() {
-        return !isOver && (!isComplete || isBound());
+        return state != State.ENDED && (!isComplete || isBound());
     }
 
-    /** Once it may have begun to wait, an outage only prolongs the wait. */
+    /**
+     * A deadline applies to sending the first attempt, and to a cancellation. In between, the command may be waiting at
+     * the primary, and an outage only prolongs the wait.
+     */
     @Override
     boolean hasDeadline() {
-        return !isComplete && (isCanceled || since == 0 && !isBound());
+        return !isComplete && (intent != Intent.WAIT || since == 0 && !isBound());
     }
 
     @Override

@@ -537,9 +537,11 @@ final class Lane {
     }
 
     /**
-     * Whether a write of the batch has waited long enough for a primary that is silent. A primary is silent while it runs a
-     * script, so such a batch gets as much more time as the script can earn. Any sign of an outage ends it at its deadline.
-     * A caller that is not patient has chosen its own deadline, and gets no more time.
+     * Whether a write of the batch has waited long enough for a primary that does not respond.
+     *
+     * <p>A primary does not respond while it runs a script. So if the batch has a script, or was sent behind one, its
+     * writes get <em>overtime</em>: up to {@link TimeLimit#MAX_SCRIPT_FACTOR} times their timeout in all. Only calls
+     * with {@link QueuedWrite.Call#isPatient} get overtime; the others have a deadline that their client chose.
      */
     private static boolean isOverdue(Batch batch, QueuedWrite write, long nowNanos) {
         boolean getsOvertime = (batch.hasScript || batch.isBehindScript) && write.call.isPatient;

@@ -20,7 +20,17 @@ class QueuedWrite {
 
         final int number = LAST_NUMBER.incrementAndGet();
         final boolean isFast;
+
+        /**
+         * Whether the call's writes are retried until their deadline while this node reaches no majority, instead of
+         * failing at once so that the client can try another node. The Redis port sets it, because its clients have no
+         * other node to try.
+         *
+         * <p>Such a call also yields to later calls after each log entry that it fills, gets more time behind a script,
+         * and counts as a connection of its own.
+         */
         final boolean isPatient;
+
         final Consumer<Response> observer;
 
         /** How long its writes had until their deadline when it was made. */

@@ -67,7 +67,7 @@ final class LaneLedger {
         long deadlineNanos;
         int connection;
 
-        /** The deadline of a patient call after its last turn. */
+        /** The deadline of a call with {@link #isPatient} after its last turn. */
         long renewedNanos;
 
         Call(String node, boolean isPatient, long nowNanos, long deadlineNanos) {
@@ -197,11 +197,12 @@ final class LaneLedger {
         item.applied.set(slots.first(), slots.last() + 1);
         for (var tag : TAGS) {
             if (item.kind != Kind.WAIT && slots.contains(tag.slot())) {
-                // Without deferrals, a node has one connection, and not even a patient call overtakes its writes.
+                // Without deferrals, a node has one connection, and no kind of call overtakes the node's earlier
+                // writes.
                 int connection = item.call.isPatient && world.hasSlowDisks ? -1 : item.call.connection;
                 var ofNode = newest.merge(List.of(item.call.node, connection, tag), item, LaneLedger::newer);
                 var ofCall = newest.merge(List.of(item.call, tag), item, LaneLedger::newer);
-                // A patient call takes turns with later ones.
+                // A call that retries during an outage also takes turns with later calls.
                 var first = item.call.isPatient ? ofCall : ofNode;
                 world.check(first == item, () -> first + " overtook " + item);
             }

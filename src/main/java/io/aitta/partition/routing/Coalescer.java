@@ -19,7 +19,8 @@ import org.slf4j.LoggerFactory;
  * once.
  *
  * <p>The requests for a partition are sent in the order in which they were added. A group has the deadline of its first
- * request, which shortens the time that the others have left by at most 1 %. Thread-safe, and never blocks.
+ * request, and a request joins a group only if that costs it at most 1 % of its remaining time. Thread-safe, and never
+ * blocks.
  */
 final class Coalescer<R extends Coalescer.Request<R>> {
     private static final Logger LOG = LoggerFactory.getLogger(Coalescer.class);
@@ -32,7 +33,7 @@ final class Coalescer<R extends Coalescer.Request<R>> {
 
         long deadlineNanos();
 
-        /** Whether one message can carry this request after those of a non-empty group. */
+        /** Whether this request may be appended to a group, which is not empty, and be sent in the same message. */
         boolean mayJoin(List<R> group);
     }
 
@@ -40,7 +41,10 @@ final class Coalescer<R extends Coalescer.Request<R>> {
     private final Consumer<List<R>> sender;
     private final Queue<R> queue = new ConcurrentLinkedQueue<>();
 
-    /** The number of flushes requested. The thread that raises it from 0 runs all of them, which keeps the order. */
+    /**
+     * The number of flushes that were requested and have not finished. The thread that raises it from 0 runs all of
+     * them, so only one thread sends at a time, and requests stay in order.
+     */
     private final AtomicInteger flushes = new AtomicInteger();
 
     private final Runnable flush = this::flush;
@@ -95,7 +99,7 @@ final class Coalescer<R extends Coalescer.Request<R>> {
         try {
             sender.accept(group);
         } catch (RuntimeException e) {
-            // Otherwise no thread would flush again.
+            // If the exception escaped, the count of flushes would never return to 0, and no thread would flush again.
             LOG.error(
                     "Sending {} requests to {} failed",
                     group.size(),

@@ -24,41 +24,58 @@ import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 
 /**
- * This node's writes to one partition, in order and exactly once. It has one batch in flight, and collects the next one
- * meanwhile, so batches grow with the load. The primary commits a prefix of a batch in one entry, and the rest begins the
- * next batch. So nothing can overtake.
+ * This node's writes to one partition, in order and exactly once. A lane has one batch in flight, and collects the next
+ * one meanwhile, so batches grow with the load. The primary commits a prefix of a batch in one log entry, and the
+ * remaining writes begin the next batch. So no write can overtake an earlier one.
  *
- * <p>A batch has the next sequence number of the lane's session. If its outcome is unknown, it is sent again as it is, and
- * the primary returns the first outcomes. A later batch makes the primary reject it. The models are TigerBeetle's client
- * sessions and Oxia's batcher. The lock of its {@link TableLanes} guards it.
+ * <p>A batch has the next sequence number of the lane's write session (a client id and sequence numbers). If the
+ * outcome of a batch is unknown, the batch is sent again unchanged, and the primary returns the outcomes of the attempt
+ * that took effect. Once the primary has seen a later batch, it rejects delayed copies of the earlier one. The models
+ * are TigerBeetle's client sessions and Oxia's batcher. A lane is guarded by the lock of its {@link TableLanes}.
  *
  * <p>Over a long distance ({@link Pipelining}), further batches follow the first without waiting for its outcomes, as with
  * Kafka's idempotent producer. Such a batch is <em>conditional</em>: the primary evaluates it only if it has evaluated the
  * previous batch completely, so that none of that batch's writes returns to the queue. Therefore, whenever writes of a batch
  * return to the queue, all later batches have had no effect and never will, and return to the queue behind them.
  *
- * <p>A write that would make the primary wait for the disk comes back {@linkplain Deferral deferred}. It then stays in the
- * queue, with all later writes of its connection, until the primary has loaded their rows. Other connections pass it.
+ * <p>A write that would make the primary wait for the disk comes back {@linkplain Deferral deferred}. It then stays in
+ * the queue, with all later writes of its connection, until the primary has loaded their rows. The writes of other
+ * connections overtake it.
  */
 final class Lane {
     private static final int MAX_OPERATIONS = 4096;
 
-    /** About one log entry. More would only come back. */
+    /** The maximum size of a batch: about one log entry. The primary would leave further writes for the next batch. */
     private static final int MAX_BYTES = 500_000;
 
-    /** A write with a shorter deadline must not make the primary reject the whole batch again and again. */
+    /**
+     * The minimum timeout of an attempt, unless all of its writes expire sooner. Otherwise writes with very short
+     * deadlines would make the primary reject the whole batch as late, again and again.
+     */
     private static final long MIN_ATTEMPT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** For a batch of waiters, which have no deadline. If it is lost, the writes behind it wait this long. */
+    /**
+     * The timeout of an attempt whose writes have no deadline, such as blocking commands, or are in overtime (see
+     * {@link #isOverdue}). If such an attempt is lost, the writes behind it wait this long.
+     */
     private static final long DEFAULT_ATTEMPT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    /** Longer than the sender waits for the primary's own rejection, which is better than an unknown outcome. */
+    /**
+     * How long after its deadline a write in flight is completed with an unknown outcome. {@link PartitionRouter} waits
+     * a shorter time for the primary's own rejection, so that rejection, which tells the caller more, comes first.
+     */
     private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** Deferred writes are sent again after this long, because the primary or its notice may have been lost. */
+    /**
+     * Deferred writes are sent again after this long, even if the primary has not reported that their rows are loaded:
+     * the primary may have failed, or its report may have been lost.
+     */
     private static final long LOAD_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** Rejections after which a client had better try another node. */
+    /**
+     * The reasons that indicate an outage, in which a client should try another node. They fail a write at once, unless
+     * its call has {@link QueuedWrite.Call#isPatient}.
+     */
     private static final Set<ErrorReason> OUTAGES =
             Set.of(ErrorReason.NO_QUORUM, ErrorReason.DISK_STALLED, ErrorReason.PARTITION_NOT_FOUND);
 
@@ -68,32 +85,43 @@ final class Lane {
     private static final class Batch {
         final List<QueuedWrite> writes = new ArrayList<>();
         final List<byte[]> operations = new ArrayList<>();
+
+        /** For each operation, its connection and whether it may be deferred; see {@link Deferral#tag}. */
         final List<Integer> tags = new ArrayList<>();
 
-        /** The connections whose rows were loaded before the batch's outcomes have arrived. */
+        /**
+         * The connections for which the primary's report "rows loaded" has overtaken this batch's outcomes. If the
+         * outcomes defer writes of these connections, those writes can be sent again at once.
+         */
         final Set<Integer> loaded = new HashSet<>();
 
-        /** Why an attempt's outcome is unknown; null if none is. */
-        String doubt;
+        /**
+         * Why the outcome of an attempt to write this batch is unknown; null if no attempt has ended that way. Once
+         * this is set, the batch is <em>in doubt</em>: it may have taken effect, even if a later attempt is rejected.
+         */
+        String unknownReason;
 
         /** Whether one of the writes has a script, which may keep the primary busy beyond the deadlines. */
         boolean hasScript;
 
-        /** Whether it was sent behind a batch with a script. */
+        /** Whether an earlier batch with a script was still outstanding when this batch was made. */
         boolean isBehindScript;
 
         long sequence;
         boolean isInFlight;
 
-        /** Whether a conditional batch may follow it. A full batch is often cut short, so what follows would be wasted. */
+        /**
+         * Whether a conditional batch may be sent behind this one. False for a full batch, for example: the primary
+         * often takes only a prefix of such a batch, and would then reject the conditional one.
+         */
         boolean mayBeFollowed = true;
 
-        /** The primary's response, while earlier batches still lack theirs; otherwise null. */
+        /** The primary's response, kept until all earlier batches have their outcomes too. Null until it arrives. */
         List<WriteReply> outcomes;
 
         /**
-         * Such a batch is never sent again. The prefix that was acknowledged may be lost, and another attempt could then
-         * apply writes that the next batch has too.
+         * Whether the batch uses {@code Acknowledgement.FAST}. Such a batch is never sent again: the prefix that was
+         * acknowledged may be lost, and another attempt could then apply writes that the next batch has too.
          */
         boolean isFast() {
             return writes.get(0).call.isFast;
@@ -102,33 +130,41 @@ final class Lane {
 
     final PartitionId partition;
 
-    /** Null until its parent's lane has given it any. */
+    /**
+     * The hash slots whose writes go to this lane. Null until the parent partition's lane hands them over in a split.
+     */
     SlotRange slots;
 
     private final TableLanes table;
     private final ArrayDeque<QueuedWrite> queue = new ArrayDeque<>();
 
-    /** The connections whose writes wait for the primary's disk, each with the time at which it stops waiting. */
+    /**
+     * The connections whose deferred writes wait for the primary to load their rows, each with the monotonic time at
+     * which the lane sends them again anyway.
+     */
     private final Map<Integer, Long> loadingUntilNanos = new HashMap<>();
 
     private final LaneWaiters waiters;
 
     private final Pipelining pipelining = new Pipelining();
 
-    /** Whether the last attempt has failed. The next sweep then makes another. */
+    /** Whether sending is paused because the last attempt has failed. The next {@link #sweep} resumes it. */
     private boolean isPaused;
 
     /**
-     * The batches that are in flight, in doubt, or whose outcomes wait for those of earlier batches. Invariant: they belong to
-     * the current session, and their sequence numbers are consecutive.
+     * The batches that are in flight, in doubt, or whose outcomes wait for those of earlier batches. Invariant: they
+     * belong to the current write session, and their sequence numbers are consecutive.
      */
     private final List<Batch> batches = new ArrayList<>(1);
 
-    /** The lane's session, with the sequence number of the last batch that was made. */
+    /** The lane's write session, with the sequence number of the newest batch. */
     private SessionStamp session;
 
-    /** What a write is told at its deadline. */
-    private Rejection obstacle = LATE;
+    /**
+     * The rejection that a queued write gets if its deadline passes: the last reason why the lane made no progress,
+     * such as NO_PRIMARY, or {@link #LATE} if there is no such reason.
+     */
+    private Rejection rejectionAtDeadline = LATE;
 
     Lane(TableLanes table, PartitionId partition) {
         this.table = table;
@@ -137,6 +173,12 @@ final class Lane {
         beginSession(0);
     }
 
+    /**
+     * Starts a new write session, with a new client id.
+     *
+     * @param notBeforeMillis the start time that the partition demands, in Unix milliseconds; 0 to use this node's
+     *     clock
+     */
     private void beginSession(long notBeforeMillis) {
         session = SessionStamp.newBuilder()
                 .setClientId(table.node.newId())
@@ -151,6 +193,7 @@ final class Lane {
         }
     }
 
+    /** Gives the caller its response once the lock is released. Does nothing if the caller already has a response. */
     void complete(QueuedWrite write, WriteReply reply) {
         if (!write.isComplete) {
             write.isComplete = true;
@@ -161,7 +204,9 @@ final class Lane {
 
     // ---- sending ------------------------------------------------------------------------------------------------
 
-    /** Sends the batches that are in doubt, and then a new one if it may. */
+    /**
+     * Resends the batches that are in doubt, and then sends a new batch if none is outstanding or batches may overlap.
+     */
     void send() {
         advance();
         if (isPaused) {
@@ -189,7 +234,8 @@ final class Lane {
 
     private void attempt(Batch batch) {
         batch.isInFlight = true;
-        // The primary may see the batch for the first time, long after the deadlines of some of its writes.
+        // Replace the writes whose callers already have a response by empty operations. This attempt may be the first
+        // to reach the primary, and must not apply a write long after its deadline.
         var operations = new ArrayList<>(batch.operations);
         for (int i = 0; i < operations.size(); i++) {
             if (!batch.writes.get(i).isNeeded()) {
@@ -207,10 +253,12 @@ final class Lane {
         var attempt =
                 new Lanes.Attempt(partition, stamp, batch.isFast(), operations, batch.tags, attemptDeadline(batch));
         table.later(() -> table.node.sender.send(
-                attempt, replies -> table.change(() -> take(batch, isConditional, now, replies))));
+                attempt, replies -> table.change(() -> onResponse(batch, isConditional, now, replies))));
     }
 
-    /** Null if there is nothing to send. */
+    /**
+     * Takes the next batch from the queue, skipping connections that wait for rows. Null if there is nothing to send.
+     */
     private Batch nextBatch() {
         if (batches.isEmpty() && table.followSplits(this)) {
             redistribute();
@@ -252,8 +300,17 @@ final class Lane {
     }
 
     /**
-     * A write to all keys ends its batch: if it comes back after a split, later writes must not have been applied. The
-     * writes that were let ahead of a slow call do not share its entry, or they would still wait for it.
+     * Whether a write may be appended to the batch that is being built. Apart from the size limits:
+     *
+     * <ul>
+     *   <li>Fast and quorum writes do not share a batch, and a fast batch is never conditional.
+     *   <li>A write to all keys, such as FLUSHDB, ends its batch. If it is rejected as misrouted after a split, no
+     *       later write may have been applied before it.
+     *   <li>A call that has {@linkplain #yieldToOtherCalls yielded} does not join the batch of the writes that it let
+     *       go first. They would share its log entry, and so still wait for it.
+     * </ul>
+     *
+     * @param bytes the size of the operations that the batch already has
      */
     private boolean mayJoin(QueuedWrite write, Batch next, long bytes) {
         if (next.writes.isEmpty()) {
@@ -267,6 +324,9 @@ final class Lane {
                 && (write.call == last.call || !write.call.hasFilledEntry);
     }
 
+    /**
+     * The earliest deadline among the batch's writes, but see {@link #MIN_ATTEMPT_NANOS}. Never after the latest one.
+     */
     private long attemptDeadline(Batch batch) {
         long now = table.node.clock.nanos();
         long least = Long.MAX_VALUE;
@@ -284,31 +344,38 @@ final class Lane {
 
     // ---- responses ----------------------------------------------------------------------------------------------
 
-    /** @param wasConditional whether the batch was behind another one when this attempt was sent */
-    private void take(Batch batch, boolean wasConditional, long sentAtNanos, List<WriteReply> replies) {
+    /**
+     * Handles the response to one attempt.
+     *
+     * @param wasConditional whether an earlier batch was outstanding when this attempt was sent
+     * @param replies see {@link Lanes.Sender#send}
+     */
+    private void onResponse(Batch batch, boolean wasConditional, long sentAtNanos, List<WriteReply> replies) {
         if (!batches.contains(batch)) {
-            // Its writes have returned to the queue with those of an earlier batch, or the lane was closed.
+            // The batch's writes have returned to the queue with those of an earlier batch, or the lane was closed.
             return;
         }
         batch.isInFlight = false;
         var first = replies.get(0);
         boolean isBatchRejected = first instanceof WriteReply.Done done && done.is(Outcome.KindCase.BATCH_REJECTED);
         if (first instanceof WriteReply.Unknown unknown) {
-            takeUnknown(batch, unknown);
+            onUnknownOutcome(batch, unknown);
         } else if (wasConditional && (isBatchRejected || first instanceof Rejection)) {
-            // Whatever the reason is, it counts only if it also rejects these writes when they are first in the lane.
-            if (batch.doubt == null) {
-                dissolveFrom(batches.indexOf(batch));
+            // A conditional batch may be rejected only because of the batch before it. So the reason is ignored: if it
+            // also applies to these writes, it will reject them again when they are first in the lane.
+            if (batch.unknownReason == null) {
+                requeueBatchesFrom(batches.indexOf(batch));
             }
         } else if (first instanceof Rejection rejection) {
-            takeRejection(batch, rejection);
+            onRejection(batch, rejection);
         } else if (isBatchRejected) {
             var rejected = ((WriteReply.Done) first).decode().getBatchRejected();
             beginSession(rejected.getSessionsFromMillis());
-            if (batch.doubt != null) {
-                giveUp((any, write) -> true, "the partition has forgotten the session in which the write was sent");
+            if (batch.unknownReason != null) {
+                completeAsUnknown(
+                        (any, write) -> true, "the partition has forgotten the session in which the write was sent");
             }
-            dissolveFrom(0);
+            requeueBatchesFrom(0);
         } else {
             if (!batch.isFast()) {
                 pipelining.completed(sentAtNanos, table.node.clock.nanos());
@@ -319,7 +386,10 @@ final class Lane {
         table.markReady(this);
     }
 
-    /** Removes the first batches, as far as they have their outcomes, or nobody waits for them any more. */
+    /**
+     * Removes finished batches from the front, and processes their outcomes in order. A batch that is not in flight is
+     * finished if it has its outcomes, or if none of its writes is needed any more.
+     */
     private void advance() {
         while (!batches.isEmpty() && !batches.get(0).isInFlight) {
             var first = batches.get(0);
@@ -328,56 +398,69 @@ final class Lane {
             }
             batches.remove(0);
             if (first.outcomes != null) {
-                takeOutcomes(first, first.outcomes);
+                processOutcomes(first, first.outcomes);
             }
         }
     }
 
-    private void takeUnknown(Batch batch, WriteReply.Unknown unknown) {
-        isPaused |= batch.doubt != null && batch == batches.get(0);
-        batch.doubt = unknown.message();
+    private void onUnknownOutcome(Batch batch, WriteReply.Unknown unknown) {
+        isPaused |= batch.unknownReason != null && batch == batches.get(0);
+        batch.unknownReason = unknown.message();
         long now = table.node.clock.nanos();
-        giveUp((its, write) -> its == batch && (batch.isFast() || isOverdue(batch, write, now)), batch.doubt);
+        completeAsUnknown(
+                (owner, write) -> owner == batch && (batch.isFast() || isOverdue(batch, write, now)),
+                batch.unknownReason);
     }
 
-    /** @param batch the first one. If it is in doubt, the later ones are too */
-    private void takeRejection(Batch batch, Rejection rejection) {
+    /**
+     * Handles the rejection of a whole attempt. Most rejections are temporary, so the writes are retried after a pause.
+     *
+     * @param batch the oldest outstanding batch. If it is in doubt, the later batches are too
+     */
+    private void onRejection(Batch batch, Rejection rejection) {
         boolean isFinal = rejection.reason() == ErrorReason.DISK_FULL;
         Predicate<QueuedWrite> fails = write -> !write.call.isPatient && OUTAGES.contains(rejection.reason());
         if (rejection.reason() != ErrorReason.DEADLINE_EXCEEDED) {
-            obstacle = isFinal ? LATE : rejection;
-            isPaused = !isFinal || batch.doubt != null;
+            rejectionAtDeadline = isFinal ? LATE : rejection;
+            isPaused = !isFinal || batch.unknownReason != null;
         }
         long now = table.node.clock.nanos();
-        if (batch.doubt != null) {
-            // "Not begun before the deadline" holds for this attempt only.
+        if (batch.unknownReason != null) {
+            // The rejection proves only that this attempt had no effect. An earlier attempt may have had one, so the
+            // writes that fail now get an unknown outcome.
             boolean isLate = rejection.reason() == ErrorReason.DEADLINE_EXCEEDED;
-            giveUp(
-                    (its, write) -> fails.test(write) || (isLate ? isOverdue(its, write, now) : isLate(write, now)),
-                    isLate ? batch.doubt : rejection.message());
+            completeAsUnknown(
+                    (owner, write) -> fails.test(write) || (isLate ? isOverdue(owner, write, now) : isLate(write, now)),
+                    isLate ? batch.unknownReason : rejection.message());
         } else {
             batch.writes.stream().filter(write -> isFinal).forEach(write -> complete(write, rejection));
-            dissolveFrom(0);
+            requeueBatchesFrom(0);
         }
         queue.stream().filter(fails).forEach(write -> complete(write, rejection));
     }
 
     /**
-     * Returns the writes of the batches from a position on to the queue. The batch at that position must have had no effect
-     * and never have any, which then holds for the later ones too. Otherwise all their writes must be complete.
+     * Removes the batches from index {@code position} on, and returns their writes to the front of the queue, in order.
+     *
+     * <p>Precondition: either the batch at that index has had no effect and never will, which then holds for the later
+     * batches too, or the callers of all these writes already have their responses.
      */
-    private void dissolveFrom(int position) {
+    private void requeueBatchesFrom(int position) {
         while (batches.size() > position) {
             var writes = batches.remove(batches.size() - 1).writes;
             releaseNewWaiters(writes);
             putBack(writes);
         }
         if (position > 0) {
-            // The next sequence number would leave a gap.
+            // The removed batches have used up sequence numbers, so a new conditional batch would leave a gap.
             batches.get(position - 1).mayBeFollowed = false;
         }
     }
 
+    /**
+     * Among writes that have had no effect, unbinds the waiters that were never registered. Their deadline then applies
+     * again, and they may follow a split to another lane.
+     */
     private void releaseNewWaiters(List<QueuedWrite> unwritten) {
         for (var write : unwritten) {
             if (write instanceof QueuedWait waiter && waiter.epoch == 0 && !waiter.isComplete) {
@@ -390,9 +473,15 @@ final class Lane {
         Lists.reverse(writes).forEach(queue::addFirst);
     }
 
-    /** @param batch has just been removed from the front of {@link #batches} */
-    private void takeOutcomes(Batch batch, List<WriteReply> replies) {
-        obstacle = LATE;
+    /**
+     * Completes the writes that the primary has evaluated, and returns the others to the queue: those beyond the prefix
+     * that it took, the deferred ones, and those whose slots a split has moved.
+     *
+     * @param batch has just been removed from the front of {@link #batches}
+     * @param replies the outcomes of a prefix of the batch's writes; at least one
+     */
+    private void processOutcomes(Batch batch, List<WriteReply> replies) {
+        rejectionAtDeadline = LATE;
         var writes = batch.writes;
         var loaded = batch.loaded;
         var misrouted = new ArrayList<QueuedWrite>(0);
@@ -408,29 +497,34 @@ final class Lane {
             } else if (write.write.slots() != null && reply instanceof WriteReply.Done done && done.isMisrouted()) {
                 misrouted.add(write);
             } else if (write instanceof QueuedWait waiter) {
-                take(waiter, (WriteReply.Done) reply);
+                onWaiterOutcome(waiter, (WriteReply.Done) reply);
             } else {
                 complete(write, reply);
             }
         }
         var rest = writes.subList(replies.size(), writes.size());
         if (!rest.isEmpty() || !deferred.isEmpty() || !misrouted.isEmpty()) {
-            dissolveFrom(0);
+            requeueBatchesFrom(0);
         }
         releaseNewWaiters(rest);
         putBack(rest);
         var lastCall = writes.get(replies.size() - 1).call;
         if (misrouted.isEmpty() && deferred.stream().noneMatch(write -> write.call == lastCall)) {
-            takeTurns(lastCall);
+            yieldToOtherCalls(lastCall);
         }
-        // Within a connection, the misrouted writes precede the deferred ones, and those precede the rest.
+        // Within a connection, misrouted writes precede deferred writes, which precede the writes that the primary did
+        // not take. Each group is put at the front of the queue, so the last group goes in first.
         awaitRows(deferred, loaded);
         if (!misrouted.isEmpty()) {
             redirect(misrouted);
         }
     }
 
-    /** @param loaded the connections that need not wait */
+    /**
+     * Returns deferred writes to the queue, and holds back their connections until the primary has loaded the rows.
+     *
+     * @param loaded the connections whose rows the primary has already reported as loaded
+     */
     private void awaitRows(List<QueuedWrite> deferred, Set<Integer> loaded) {
         for (var write : deferred) {
             write.deferrals++;
@@ -442,7 +536,10 @@ final class Lane {
         putBack(deferred);
     }
 
-    /** Takes the primary's notice. One that is late or repeated only makes writes be sent too early. */
+    /**
+     * Handles the primary's report that it has loaded the rows for a connection's deferred writes. A late or repeated
+     * report is harmless: writes are only sent too early, and may be deferred again.
+     */
     void loaded(int connection) {
         if (loadingUntilNanos.remove(connection) == null) {
             batches.forEach(batch -> batch.loaded.add(connection));
@@ -451,7 +548,7 @@ final class Lane {
         }
     }
 
-    private void take(QueuedWait waiter, WriteReply.Done done) {
+    private void onWaiterOutcome(QueuedWait waiter, WriteReply.Done done) {
         if (done.is(Outcome.KindCase.WAITING)) {
             waiters.registered(waiter, done.decode().getWaiting());
         } else {
@@ -460,10 +557,11 @@ final class Lane {
     }
 
     /**
-     * Lets other clients go before the rest of a call that has filled an entry, such as a pipeline of slow scripts. The
-     * call is making progress, so the rest gets a new deadline.
+     * If a call has filled a log entry and has writes left, such as a pipeline of slow scripts, moves those writes to
+     * the back of the queue, so that other clients go first. The call is making progress, so its writes get a new
+     * deadline. Applies only to calls with {@link QueuedWrite.Call#isPatient}.
      */
-    private void takeTurns(QueuedWrite.Call call) {
+    private void yieldToOtherCalls(QueuedWrite.Call call) {
         if (call.isPatient && !queue.isEmpty() && queue.peek().call == call) {
             call.hasFilledEntry = true;
             var rest = queue.stream().filter(write -> write.call == call).toList();
@@ -474,7 +572,10 @@ final class Lane {
         }
     }
 
-    /** The primary has split. The writes go first when this node's topology shows where. */
+    /**
+     * Reroutes writes that the primary has rejected because a split has moved their slots. If this node's topology does
+     * not show the split yet, the writes stay at the front of the queue, and the lane pauses until the next sweep.
+     */
     private void redirect(List<QueuedWrite> misrouted) {
         for (var write : misrouted) {
             if (write instanceof QueuedWait waiter) {
@@ -486,13 +587,16 @@ final class Lane {
         redistribute();
         if (queue.stream().anyMatch(misrouted.get(0)::equals)) {
             isPaused = true;
-            obstacle = new Rejection(
+            rejectionAtDeadline = new Rejection(
                     ErrorReason.WRONG_PARTITION,
                     "a partition of table '" + partition.table()
                             + "' is being split, and the request could not be redirected before its deadline");
         }
     }
 
+    /**
+     * Moves each queued write to the lane that now owns its slots. Waiters that this lane's primary may have stay here.
+     */
     private void redistribute() {
         var waiting = List.copyOf(queue);
         queue.clear();
@@ -507,13 +611,17 @@ final class Lane {
 
     // ---- time ---------------------------------------------------------------------------------------------------
 
+    /**
+     * Completes the writes whose deadlines have passed, and resumes sending after a pause or a timeout for loading
+     * rows.
+     */
     void sweep() {
         long now = table.node.clock.nanos();
         queue.forEach(write -> expire(write, now));
         queue.removeIf(write -> !write.isNeeded());
         if (!batches.isEmpty()) {
             long before = batches.get(0).isInFlight ? now - GRACE_NANOS : now;
-            giveUp(
+            completeAsUnknown(
                     (batch, write) -> isOverdue(batch, write, before),
                     "no response from partition " + partition + " before the deadline");
         }
@@ -541,7 +649,8 @@ final class Lane {
      *
      * <p>A primary does not respond while it runs a script. So if the batch has a script, or was sent behind one, its
      * writes get <em>overtime</em>: up to {@link TimeLimit#MAX_SCRIPT_FACTOR} times their timeout in all. Only calls
-     * with {@link QueuedWrite.Call#isPatient} get overtime; the others have a deadline that their client chose.
+     * with {@link QueuedWrite.Call#isPatient} get overtime; the others have a deadline that their client chose. A
+     * rejection that indicates an outage ends the overtime.
      */
     private static boolean isOverdue(Batch batch, QueuedWrite write, long nowNanos) {
         boolean getsOvertime = (batch.hasScript || batch.isBehindScript) && write.call.isPatient;
@@ -549,15 +658,20 @@ final class Lane {
         return isLate(write, nowNanos - overtimeNanos);
     }
 
-    /** Completes a write that is in no batch, if it is late. */
+    /**
+     * Fails a write that is in no batch, if its deadline has passed. A waiter that the primary may have gets an unknown
+     * outcome, and any other write gets a rejection.
+     */
     void expire(QueuedWrite write, long nowNanos) {
         if (isLate(write, nowNanos)) {
-            complete(write, write.isBound() ? new WriteReply.Unknown(obstacle.message()) : obstacle);
+            complete(
+                    write,
+                    write.isBound() ? new WriteReply.Unknown(rejectionAtDeadline.message()) : rejectionAtDeadline);
         }
     }
 
-    /** Tells writes of the batches that their outcome is unknown. */
-    private void giveUp(BiPredicate<Batch, QueuedWrite> which, String why) {
+    /** Completes the selected writes of all outstanding batches with an unknown outcome. They stay in their batches. */
+    private void completeAsUnknown(BiPredicate<Batch, QueuedWrite> which, String why) {
         for (var batch : batches) {
             batch.writes.stream()
                     .filter(write -> which.test(batch, write))
@@ -571,7 +685,7 @@ final class Lane {
         List.copyOf(waiters.all()).forEach(waiter -> waiters.end(waiter, gone));
         queue.forEach(write -> complete(write, gone));
         queue.clear();
-        giveUp((batch, write) -> true, gone.message());
+        completeAsUnknown((batch, write) -> true, gone.message());
         batches.clear();
     }
 }

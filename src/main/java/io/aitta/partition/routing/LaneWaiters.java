@@ -15,26 +15,45 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The blocking commands that a {@link Lane} has sent to its primary. One long poll, beside the lane's batches, fetches their
- * results. It is routed like any write, so it also finds a new primary, whose new epoch makes the waiters register again.
- * That primary looks in the lane's mailbox first, so no waiter is served twice.
+ * The blocking commands, or <em>waiters</em>, that a {@link Lane} has sent to its primary.
+ *
+ * <p>When the primary serves a waiter, it puts the result, a <em>delivery</em>, into the lane's replicated mailbox. One
+ * long poll, sent beside the lane's batches, fetches the deliveries. They have sequence numbers, and the primary keeps
+ * each until the lane has acknowledged it.
+ *
+ * <p>Registrations are not replicated. The primary reports a <em>waiter epoch</em>, which grows whenever it has
+ * forgotten the lane's waiters, for example after a failover; they then register again. The poll is routed like any
+ * write, so it also finds a new primary. That primary looks in the mailbox first, so no waiter is served twice.
  */
 final class LaneWaiters {
-    /** A poll at a primary that was deposed without noticing ends after this long. */
+    /** The timeout of a poll. It bounds the wait at a primary that was deposed without noticing. */
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     private final Lane lane;
     private final TableLanes table;
+
+    /**
+     * Identifies the lane and its mailbox to the primary. Unlike the id of the lane's write session, it never changes.
+     */
     private final ByteString id;
+
     private final Map<Integer, QueuedWait> waiters = new LinkedHashMap<>();
 
-    /** It wraps around within days in a busy lane. It begins just before that, so that tests see it too. */
+    /**
+     * The last waiter id that was assigned. In a busy lane, ids wrap around through 0 within days. They start just
+     * below 0, so that tests exercise the wrap-around too.
+     */
     private int lastId = -8;
 
+    /** The newest waiter epoch that a primary has reported; 0 before the first registration. */
     private long epoch;
+
+    /** The lane has received all deliveries whose sequence numbers are below this one. */
     private long deliveredBelow = 1;
 
-    /** The primary has forgotten the deliveries below this one. */
+    /**
+     * The highest {@link #deliveredBelow} that the primary is known to have received, so that it can free the mailbox.
+     */
     private long acknowledgedBelow = 1;
 
     private boolean isAcknowledging;
@@ -46,6 +65,7 @@ final class LaneWaiters {
         this.id = table.node.newId();
     }
 
+    /** The fields that every registration, cancellation and poll of this lane has. */
     Wait.Builder identity() {
         return Wait.newBuilder().setLane(id).setNode(table.node.self.value()).setDeliveredBelow(deliveredBelow);
     }
@@ -54,12 +74,12 @@ final class LaneWaiters {
         return waiters.values();
     }
 
-    /** Called before a waiter is sent. */
+    /** Gives a waiter an id and ties it to this lane, unless it is tied already. Called before the waiter is sent. */
     void bind(QueuedWait waiter) {
         if (waiter.home == null) {
             do {
                 lastId++;
-                // 0 is for acknowledgements.
+                // The id 0 is reserved for acknowledge().
             } while (lastId == 0 || waiters.containsKey(lastId));
             waiter.id = lastId;
             waiter.home = this;
@@ -67,13 +87,14 @@ final class LaneWaiters {
         }
     }
 
-    /** Called when the primary is known not to have the waiter. */
+    /** Reverses {@link #bind}. Called when the primary is known not to have the waiter. */
     void release(QueuedWait waiter) {
         waiter.home = null;
         waiter.epoch = 0;
         waiters.remove(waiter.id);
     }
 
+    /** Queues a waiter to be sent again. Does nothing if it is already in the queue or in a batch. */
     void requeue(QueuedWait waiter) {
         if (waiter.isWaiting()) {
             waiter.onRequeued();
@@ -81,18 +102,22 @@ final class LaneWaiters {
         }
     }
 
-    /** If this is the response to a cancellation, the waiter was served before, and its delivery follows. */
+    /**
+     * Handles the primary's response "waiting". As the response to a cancellation, it means that the waiter was served
+     * before the cancellation arrived, and that a poll will bring the result.
+     */
     void registered(QueuedWait waiter, Waiting waiting) {
         boolean mustSendAgain = waiter.onWaiting(waiting);
         acknowledgedBelow = Math.max(acknowledgedBelow, waiter.acknowledgesBelow);
-        learn(waiting.getEpoch());
+        adoptEpoch(waiting.getEpoch());
         if (mustSendAgain || waiter.epoch < epoch) {
             requeue(waiter);
         }
         poll();
     }
 
-    private void learn(long newer) {
+    /** Adopts a newer waiter epoch, and makes the waiters of older epochs register again. */
+    private void adoptEpoch(long newer) {
         if (newer > epoch) {
             epoch = newer;
             waiters.values().stream().filter(waiter -> waiter.epoch < epoch).forEach(this::requeue);
@@ -112,7 +137,10 @@ final class LaneWaiters {
         return waiters.isEmpty() && acknowledgedBelow >= deliveredBelow;
     }
 
-    /** No further waiter has carried the acknowledgement. Canceling one that never existed does. */
+    /**
+     * Acknowledges deliveries when no later registration has done so. A poll cannot acknowledge, so this sends the
+     * cancellation of waiter 0, which never exists.
+     */
     private void acknowledge(long below, long nowNanos) {
         isAcknowledging = true;
         byte[] cancel = Operation.newBuilder().setCancel(identity()).build().toByteArray();
@@ -138,23 +166,24 @@ final class LaneWaiters {
                     .toByteArray();
             var attempt = new Lanes.Attempt(
                     lane.partition, null, false, List.of(poll), table.node.clock.nanos() + POLL_NANOS);
-            table.later(() -> table.node.sender.send(attempt, replies -> table.change(() -> polled(replies.get(0)))));
+            table.later(() ->
+                    table.node.sender.send(attempt, replies -> table.change(() -> onPollResponse(replies.get(0)))));
         }
     }
 
-    /** After any other reply, the lane's next sweep polls again. */
-    private void polled(WriteReply reply) {
+    /** Handles the response to a poll, and polls again. After a failed poll, the lane's next sweep polls again. */
+    private void onPollResponse(WriteReply reply) {
         isPolling = false;
         if (reply instanceof WriteReply.Done done) {
             var outcome = done.decode();
             if (outcome.hasDeliveries()) {
-                take(outcome.getDeliveries(), done.index());
+                onDeliveries(outcome.getDeliveries(), done.index());
                 poll();
             }
         }
     }
 
-    private void take(Deliveries deliveries, long index) {
+    private void onDeliveries(Deliveries deliveries, long index) {
         for (var delivery : deliveries.getOutcomesList()) {
             deliveredBelow = Math.max(deliveredBelow, delivery.getSequence() + 1);
             var waiter = waiters.get(delivery.getItem());
@@ -169,7 +198,7 @@ final class LaneWaiters {
                 end(waiter, reply);
             }
         }
-        learn(deliveries.getEpoch());
+        adoptEpoch(deliveries.getEpoch());
     }
 
     void end(QueuedWait waiter, WriteReply reply) {

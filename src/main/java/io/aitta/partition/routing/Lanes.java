@@ -21,13 +21,17 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
-/** The way of all writes from this node to the primaries: a {@link Lane} for each partition. Thread-safe, never blocks. */
+/**
+ * The entry point for all writes from this node to the primaries. It keeps a {@link Lane} for each partition.
+ * Thread-safe, and never blocks.
+ */
 final class Lanes {
     /**
-     * One attempt to write a batch.
+     * One attempt to write a batch, or one poll of {@link LaneWaiters}.
      *
-     * @param stamp null for a poll
-     * @param tags see {@link io.aitta.kv.Evaluator.Request}
+     * @param stamp the lane's write session and the batch's sequence number; null for a poll
+     * @param fast whether the batch uses {@link Acknowledgement#FAST}
+     * @param tags for each operation, its {@link io.aitta.kv.Deferral#tag}; empty if none may be deferred
      */
     record Attempt(
             PartitionId partition,
@@ -46,8 +50,9 @@ final class Lanes {
     @FunctionalInterface
     interface Sender {
         /**
-         * @param then is called once, shortly after the deadline at the latest: with the outcomes of the first operations, in
-         *     order, or else with one rejection or unknown outcome for all
+         * @param then is called once, shortly after the deadline at the latest: with the outcomes of a prefix of the
+         *     operations, in order, or else with a single rejection or unknown outcome that applies to the whole
+         *     attempt
          */
         void send(Attempt attempt, Consumer<List<WriteReply>> then);
     }
@@ -57,13 +62,13 @@ final class Lanes {
     final Placements placements;
     final Sender sender;
 
-    /** Asks for a call of {@link #sweep}. */
+    /** Schedules a call of {@link #sweep}, unless one is scheduled already. */
     final Runnable sweepSoon;
 
-    /** Whether every possible primary knows conditional batches: see {@link Lane}. Once true, it stays true. */
+    /** Whether the cluster version allows conditional batches (see {@link Lane}). Once true, it stays true. */
     final BooleanSupplier allowsConditionalBatches;
 
-    /** By the first partition of their table. */
+    /** The lanes of each table, keyed by the id of the table's partition 0. */
     private final Map<PartitionId, TableLanes> tables = new ConcurrentHashMap<>();
 
     private final AtomicLong ids = new AtomicLong();
@@ -142,7 +147,10 @@ final class Lanes {
         Round.run(() -> tables.values().removeIf(table -> !table.sweep()));
     }
 
-    /** An id that no other lane or session has had, here or on another node. Not random, so that simulations repeat. */
+    /**
+     * An id that no other lane or write session has had, here or on another node. Not random, so that simulations
+     * repeat.
+     */
     ByteString newId() {
         return ByteString.copyFrom(Hashing.murmur3_128()
                 .newHasher()

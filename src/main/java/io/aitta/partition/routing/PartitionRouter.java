@@ -45,9 +45,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends this node's requests to the replicas of partitions, and receives the responses. If a replica of this node may
- * serve a read, the calling thread does so immediately. Everything else is sent to a replica, and waits here for the
- * response. One timer checks the deadlines of all waiting requests of the node. Writes wait for their turn in {@link Lanes}, and the
- * reads that reach a partition in the same round are sent as one ({@link Coalescer}).
+ * serve a read, the calling thread does so immediately. Every other request is sent to a replica's actor, and waits
+ * here for the response. One timer checks the deadlines of all waiting requests of the node. Writes wait for their turn
+ * in {@link Lanes}, and the reads that reach a partition in the same round are sent as one ({@link Coalescer}).
  *
  * <p>Scans, counts and changes are reads too ({@link Query}). They differ in two ways: {@link BulkReads} serves them on its
  * own threads, and the later pages of a scan go to the node that has its snapshot.
@@ -61,7 +61,13 @@ public final class PartitionRouter implements PartitionAccess {
     /** How long to wait after the deadline for the replica's own rejection, which explains more than a timeout. */
     private static final long GRACE_NANOS = Duration.ofMillis(100).toNanos();
 
+    /**
+     * The timeout of a batch that is sent through another node while the primary is unreachable. That node may forward
+     * the batch to the lost primary, so the lane sends it again soon instead of waiting for the deadline.
+     */
     private static final long RESEND_NANOS = Duration.ofMillis(300).toNanos();
+
+    /** The timeout of a request to release the snapshot of a scan. */
     private static final long RELEASE_NANOS = Duration.ofSeconds(5).toNanos();
 
     /** Tells the router's actor to check the deadlines. */
@@ -83,15 +89,19 @@ public final class PartitionRouter implements PartitionAccess {
     private final Coalescer<PendingRequest.KeyRead> outgoingReads =
             new Coalescer<>(this::nowNanos, group -> sendRead(PendingRequest.KeyRead.merge(group)));
 
-    /** Reads of values that this node's replica may serve, once their rows are loaded. */
+    /** Groups the reads of plain values that this node's replica may serve, but whose rows are not in memory. */
     private final Coalescer<PendingRequest.KeyRead> coldReads =
             new Coalescer<>(this::nowNanos, group -> sendToOwnReplica(PendingRequest.KeyRead.merge(group)));
 
+    /** The requests that were sent and have no response yet, by correlation id. */
     private final Map<Long, PendingRequest> waiting = new ConcurrentHashMap<>();
+
     private final AtomicLong lastCorrelation = new AtomicLong();
-    /** Whether a sweep is to come that has not begun yet. The actor starts with one. */
+    /**
+     * Whether a sweep is scheduled and has not begun yet. Initially true, because the actor schedules one at its start.
+     */
     private final AtomicBoolean isSweepScheduled = new AtomicBoolean(true);
-    /** Null until the actor was started. */
+    /** The router's actor, to which replicas send their responses. Null until {@link #setResponseHandler} is called. */
     private volatile Requester.Local responses;
 
     public PartitionRouter(
@@ -123,7 +133,7 @@ public final class PartitionRouter implements PartitionAccess {
             timers.startSingleTimer(new Sweep(), SWEEP);
             return Behaviors.receiveMessage(message -> {
                 if (message instanceof Replica.Response response) {
-                    take(response, context.getSystem().executionContext());
+                    onResponse(response, context.getSystem().executionContext());
                 } else if (message instanceof NodeLost lost) {
                     abandonRequestsTo(lost.node(), lost.why());
                 } else if (message instanceof SweepSoon) {
@@ -140,7 +150,7 @@ public final class PartitionRouter implements PartitionAccess {
     /**
      * Must be called before the first request.
      *
-     * @return where other nodes' responses go
+     * @return the receiver to which the transport must pass the responses from other nodes
      */
     public Requester setResponseHandler(ActorRef<Replica.Response> spawned) {
         responses = new Requester.Local(spawned);
@@ -280,7 +290,8 @@ public final class PartitionRouter implements PartitionAccess {
         } else if (Queries.needsOnlyValue(gets.get(0))) {
             coldReads.add(read);
         } else {
-            // A command may need any number of rows, and the reads of one message wait for the rows of all.
+            // Not coalesced: a Redis command may need any number of rows, and all reads in one message wait until the
+            // rows of every one of them are loaded.
             sendToOwnReplica(read);
         }
         return read.response;
@@ -303,7 +314,7 @@ public final class PartitionRouter implements PartitionAccess {
                         query,
                         level,
                         deadlineNanos,
-                        reply -> reply.ifPresentOrElse(found -> take(read, found, self), () -> sendRead(read)));
+                        reply -> reply.ifPresentOrElse(found -> onBulkReply(read, found, self), () -> sendRead(read)));
         if (!isStarted) {
             sendRead(read);
         }
@@ -323,12 +334,13 @@ public final class PartitionRouter implements PartitionAccess {
     private void sendRead(PendingRequest.Read read) {
         if (read instanceof PendingRequest.BulkRead bulk
                 && !bulk.query.snapshot().isEmpty()) {
-            // The snapshots of a replica are closed when it stops.
+            // Only the node with the scan's snapshot can serve the read. If that is this node and its replica has
+            // stopped, the snapshot was closed.
             nodeWithSnapshot(bulk.query)
                     .filter(node -> !node.equals(self) || replicas.get(read.partition) != null)
                     .ifPresentOrElse(
                             node -> sendRead(read, Optional.of(node)),
-                            () -> read.settle(SnapshotId.expired(read.partition, bulk.query.snapshot())));
+                            () -> read.fail(SnapshotId.expired(read.partition, bulk.query.snapshot())));
         } else if (read instanceof PendingRequest.BulkRead bulk && !bulk.failedAt.isEmpty()) {
             sendRead(read, untriedHolder(bulk));
         } else {
@@ -341,7 +353,7 @@ public final class PartitionRouter implements PartitionAccess {
                 read,
                 node,
                 (correlation, to) -> to.tell(new Replica.Read(
-                        read.level, nowNanos(), read.deadlineNanos, responses, correlation, 0, read.rest())));
+                        read.level, nowNanos(), read.deadlineNanos, responses, correlation, 0, read.remainingQuery())));
     }
 
     private interface Sender {
@@ -350,18 +362,18 @@ public final class PartitionRouter implements PartitionAccess {
 
     private void send(PendingRequest request, Optional<NodeId> to, Sender sender) {
         if (request.deadlineNanos - nowNanos() <= 0) {
-            request.settle(
+            request.fail(
                     new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun"));
             return;
         }
         if (to.isEmpty()) {
-            request.settle(noRoute(request.partition));
+            request.fail(noRoute(request.partition));
             return;
         }
         var node = to.get();
         var stall = stall();
         if (stall.isPresent() && (node.equals(self) || stall.get().blocksThreads())) {
-            request.settle(new Rejection(ErrorReason.DISK_STALLED, stall.get().reason()));
+            request.fail(new Rejection(ErrorReason.DISK_STALLED, stall.get().reason()));
             return;
         }
         long correlation = lastCorrelation.incrementAndGet();
@@ -371,12 +383,15 @@ public final class PartitionRouter implements PartitionAccess {
         var local = node.equals(self) ? replicas.get(request.partition) : null;
         sender.send(correlation, local != null ? local.actor()::tell : refs.of(request.partition, node));
         if (!calls.isReachable(node)) {
-            // The node was lost after it was chosen, possibly after its other waiting requests were completed.
+            // The node became unreachable after it was chosen. Its other requests may already have been aborted, so
+            // report the loss again for this request.
             nodeLost(node);
         }
     }
 
-    /** The reason why there is no node for a request. */
+    /**
+     * The rejection for a request that no node can take: the partition does not exist, or its nodes are unreachable.
+     */
     private Rejection noRoute(PartitionId partition) {
         var holders = placements.holdersOf(partition);
         if (holders.isEmpty()) {
@@ -406,7 +421,8 @@ public final class PartitionRouter implements PartitionAccess {
             return primary;
         }
         if (networkFault().isPresent()) {
-            // The primary may well be working, so waiting for another one is futile. The client tries another node.
+            // This node is the one that is cut off. The primary is probably working, so no new one will be elected.
+            // Reject the request, so that the client tries another node.
             return Optional.empty();
         }
         if (local != null && isWorking(self)) {
@@ -417,8 +433,9 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     /**
-     * Chooses the node for a read. It is this node if the replica here will soon have applied what the session has seen. A read
-     * that need not be fresh goes to the nearest reachable node.
+     * Chooses the node for a read. A read with session consistency stays on this node if the local replica will soon
+     * have applied the log index that the client has seen. An eventual read without a staleness bound goes to the
+     * nearest reachable node. Any other read is routed like a write.
      */
     private Optional<NodeId> routeRead(PartitionId partition, ReadLevel level) {
         var local = replicas.get(partition);
@@ -451,59 +468,72 @@ public final class PartitionRouter implements PartitionAccess {
 
     // ---- responses ---------------------------------------------------------------------------------------------
 
-    /** @param pages runs the callers' work on pages, which would delay the replicas that share this thread */
-    private void take(Replica.Response response, Executor pages) {
+    /**
+     * Passes a replica's response to the request that waits for it.
+     *
+     * @param pages completes bulk reads. Their callers may take long to process a page, which on this thread would
+     *     delay the replicas that share it
+     */
+    private void onResponse(Replica.Response response, Executor pages) {
         if (response instanceof Replica.Written written) {
             if (waiting.remove(written.correlation()) instanceof PendingRequest.Write write) {
                 if (write.isCommitted(written)) {
                     offerEvidence(write, written.index());
                 }
-                write.take(written);
+                write.onWritten(written);
             }
         } else if (response instanceof Replica.ReadValues values) {
             if (waiting.remove(values.correlation()) instanceof PendingRequest.KeyRead read) {
-                take(read, values);
+                onValues(read, values);
             }
         } else if (response instanceof Replica.ReadResult result) {
             if (waiting.remove(result.correlation()) instanceof PendingRequest.BulkRead read) {
                 if (result.freshIndex() > 0) {
                     offerEvidence(read, result.freshIndex());
                 }
-                pages.execute(() -> take(read, result.reply(), read.sentTo));
+                pages.execute(() -> onBulkReply(read, result.reply(), read.sentTo));
             }
 
         } else if (response instanceof Replica.Loaded loaded) {
             lanes.loaded(loaded.partition(), loaded.connection());
         } else if (response instanceof Replica.Settled settled) {
-            take(waiting.remove(settled.correlation()), settled.response());
+            onFailure(waiting.remove(settled.correlation()), settled.response());
         }
     }
 
-    /** @param request null if it is complete already */
-    private void take(PendingRequest request, WriteReply response) {
+    /**
+     * Handles a rejection or an unknown outcome.
+     *
+     * @param request null if the request has already been completed, for example at its deadline
+     */
+    private void onFailure(PendingRequest request, WriteReply response) {
         if (request instanceof PendingRequest.KeyRead merged
                 && !merged.members.isEmpty()
                 && response instanceof Rejection rejection
                 && (rejection.reason() == ErrorReason.NO_PRIMARY || rejection.reason() == ErrorReason.WRONG_PARTITION)
                 && merged.deadlineNanos - nowNanos() > 0) {
-            // The cause may be one unreadable or misrouted key, which must not fail the reads of other clients.
+            // The cause may be one unreadable or misrouted key, which must not fail the reads of other clients. So send
+            // each of the merged reads again by itself.
             merged.members.stream().filter(member -> !member.response.isDone()).forEach(this::sendRead);
         } else if (request != null) {
-            request.settle(response);
+            request.fail(response);
         }
     }
 
-    private void take(PendingRequest.KeyRead read, Replica.ReadValues part) {
+    private void onValues(PendingRequest.KeyRead read, Replica.ReadValues part) {
         if (part.strong()) {
             offerEvidence(read, part.index());
         }
-        if (!read.take(part)) {
+        if (!read.addPart(part)) {
             sendRead(read);
         }
     }
 
-    /** Changes that one replica cannot read from its binlog may be readable in another. */
-    private void take(PendingRequest.BulkRead read, BulkReply reply, NodeId from) {
+    /**
+     * Completes a bulk read. A rejected read of changes is first tried on the other replicas, unless it is a strong
+     * read: their binlogs may still have the entries.
+     */
+    private void onBulkReply(PendingRequest.BulkRead read, BulkReply reply, NodeId from) {
         if (reply instanceof Rejection && read.query instanceof Query.Changes && !ReadLevel.STRONG.equals(read.level)) {
             read.failedAt.add(from);
             if (untriedHolder(read).isPresent()) {
@@ -515,7 +545,10 @@ public final class PartitionRouter implements PartitionAccess {
         read.response.complete(reply);
     }
 
-    /** Stores evidence of freshness: everything that was committed before the request began is at or below this index. */
+    /**
+     * Tells this node's replica, if there is one, that everything committed before the request began is at or below
+     * {@code index}. The replica uses that to serve reads with a staleness bound.
+     */
     private void offerEvidence(PendingRequest request, long index) {
         var local = replicas.get(request.partition);
         if (local != null) {
@@ -531,14 +564,14 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private void sweep() {
-        // First, so that work which this sweep does not see schedules the next one.
+        // Clear the flag first, so that work which is added during this sweep schedules the next one.
         isSweepScheduled.set(false);
         stall().ifPresent(stall -> abandonRequestsTo(self, stall.reason()));
         long now = nowNanos();
 
         waiting.forEach((correlation, request) -> {
             if (request.deadlineNanos + GRACE_NANOS - now <= 0 && waiting.remove(correlation, request)) {
-                request.settle(new WriteReply.Unknown(
+                request.fail(new WriteReply.Unknown(
                         "no response from partition " + request.partition + " before the deadline"));
             }
         });
@@ -569,19 +602,23 @@ public final class PartitionRouter implements PartitionAccess {
      * lost node is unlikely to respond before the deadline.
      */
     private void abandonRequestsTo(NodeId node, String why) {
-        // A copy, because a read may be sent to the same node again.
+        // Iterate over a copy, because a read may be sent to the same node again, and would then be visited twice.
         new HashMap<>(waiting).forEach((correlation, request) -> {
             if (mayBeAt(node, request) && waiting.remove(correlation, request)) {
                 if (request instanceof PendingRequest.Read read) {
                     sendRead(read);
                 } else {
-                    request.settle(new WriteReply.Unknown(why));
+                    request.fail(new WriteReply.Unknown(why));
                 }
             }
         });
     }
 
-    /** A batch that was forwarded to a lost node would hold up its lane until the deadline. Sending it again is safe. */
+    /**
+     * Whether a request may have been lost with a node: it was sent there, or it is a batch that another node may have
+     * forwarded there. Such a batch would hold up its lane until the deadline. Sending it again is safe even if it was
+     * not lost, because the lane's write session deduplicates it.
+     */
     private boolean mayBeAt(NodeId node, PendingRequest request) {
         return node.equals(request.sentTo)
                 || request instanceof PendingRequest.Write write

@@ -27,9 +27,9 @@ import java.util.function.Consumer;
 abstract class PendingRequest {
     final PartitionId partition;
     final long deadlineNanos;
-    /** When the request began. The state in its response is not older than this time. */
+    /** When the request began, on the monotonic clock. A response from the primary includes all earlier commits. */
     final long begunNanos;
-    /** The node that the request was sent to. If it fails, the request or its response may be lost. */
+    /** The node that the request was last sent to. If that node fails, the request or its response may be lost. */
     volatile NodeId sentTo;
 
     PendingRequest(PartitionId partition, long begunNanos, long deadlineNanos) {
@@ -39,7 +39,7 @@ abstract class PendingRequest {
     }
 
     /** Completes the request with a rejection or an unknown outcome. */
-    abstract void settle(WriteReply response);
+    abstract void fail(WriteReply response);
 
     /** A read of any kind. It changes nothing, so it can be sent again. */
     abstract static class Read extends PendingRequest {
@@ -50,14 +50,14 @@ abstract class PendingRequest {
             this.level = level;
         }
 
-        /** What is still to be read. */
-        abstract Query rest();
+        /** The query for the part of the read that has no response yet. */
+        abstract Query remainingQuery();
 
         abstract void reject(Rejection rejection);
 
         /** A read changes nothing, so an unknown outcome is a rejection. */
         @Override
-        void settle(WriteReply given) {
+        void fail(WriteReply given) {
             var rejection = given instanceof WriteReply.Unknown unknown
                     ? new Rejection(ErrorReason.NO_PRIMARY, unknown.message())
                     : (Rejection) given;
@@ -80,9 +80,12 @@ abstract class PendingRequest {
         }
     }
 
-    /** A read of keys. If the replica serves only the first ones, the rest is asked for again. */
+    /** A read of keys. If the replica serves only a prefix of the keys, the remaining keys are requested again. */
     static final class KeyRead extends Read implements Coalescer.Request<KeyRead> {
-        /** A replica reads all values before it knows their size, so this bounds its memory. */
+        /**
+         * The most reads that are merged into one. A replica learns the size of values only by reading them, so this
+         * bounds the memory that it needs for one message.
+         */
         private static final int MAX_MERGED_KEYS = 32;
 
         /** The reads that were merged into this one; empty if this is a caller's own read. */
@@ -93,7 +96,10 @@ abstract class PendingRequest {
         private final List<GetOutcome> outcomes = new ArrayList<>();
         private long index;
 
-        /** Whether the first part completes the read. */
+        /**
+         * Whether the caller accepts the outcomes of a prefix of the keys, so that the first response completes the
+         * read.
+         */
         boolean acceptsPart;
 
         KeyRead(PartitionId partition, long begunNanos, long deadlineNanos, List<GetOperation> gets, ReadLevel level) {
@@ -115,7 +121,10 @@ abstract class PendingRequest {
             return gets.size();
         }
 
-        /** Only reads of one key are merged. Others could be split across messages, and lose their atomicity. */
+        /**
+         * Only single-key reads are merged. A replica may respond to a merged read in several parts, so the keys of a
+         * multi-key read could be read at different times.
+         */
         @Override
         public boolean mayJoin(List<KeyRead> group) {
             var first = group.get(0);
@@ -125,7 +134,7 @@ abstract class PendingRequest {
                     && group.size() < MAX_MERGED_KEYS;
         }
 
-        /** Returns a read that completes all reads of a group. */
+        /** Merges a group into one read, whose response completes each read of the group. */
         static KeyRead merge(List<KeyRead> group) {
             var first = group.get(0);
             if (group.size() == 1) {
@@ -138,14 +147,15 @@ abstract class PendingRequest {
         }
 
         @Override
-        Query rest() {
+        Query remainingQuery() {
             return new Query.Keys(List.copyOf(gets.subList(outcomes.size(), gets.size())));
         }
 
-        /** @return whether the read is complete now */
-        boolean take(Replica.ReadValues part) {
+        /** Adds the outcomes of the next keys, and returns whether the read is complete now. */
+        boolean addPart(Replica.ReadValues part) {
             for (var outcome : part.outcomes()) {
-                // A member gets its value at once, so that its client is charged for it.
+                // Complete each merged read as soon as its value arrives, so that the value's memory is charged to its
+                // client instead of being held here.
                 if (!members.isEmpty()) {
                     members.get(outcomes.size()).response.complete(new GetReply.Found(List.of(outcome), part.index()));
                 }
@@ -178,7 +188,7 @@ abstract class PendingRequest {
         }
 
         @Override
-        Query rest() {
+        Query remainingQuery() {
             return query;
         }
 
@@ -188,7 +198,7 @@ abstract class PendingRequest {
         }
     }
 
-    /** An attempt of a {@link Lane}. */
+    /** One attempt of a {@link Lane} to write a batch, or one poll of its waiters. */
     static final class Write extends PendingRequest {
         final Lanes.Attempt attempt;
         private final Consumer<List<WriteReply>> then;
@@ -199,11 +209,15 @@ abstract class PendingRequest {
             this.then = then;
         }
 
+        /**
+         * Whether the response was sent after the commit. A fast write is acknowledged earlier, unless the primary has
+         * rejected one of the batch's operations.
+         */
         boolean isCommitted(Replica.Written written) {
             return !attempt.fast() || written.outcomes().stream().anyMatch(Operations::isRejection);
         }
 
-        void take(Replica.Written written) {
+        void onWritten(Replica.Written written) {
             then.accept(
                     isCommitted(written)
                             ? written.outcomes().stream()
@@ -214,7 +228,7 @@ abstract class PendingRequest {
         }
 
         @Override
-        void settle(WriteReply response) {
+        void fail(WriteReply response) {
             then.accept(List.of(response));
         }
     }

@@ -8,13 +8,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Returns the elements of a blocking pop that reached no client. This node has the only copy of them, so the write has no
- * deadline, and stays in its lane through any outage. The lane applies it at most once, like any write.
+ * A write that puts elements back into their key, after a blocking pop has taken them and its result has reached no
+ * client. This node has the only copy of them, so the write has no deadline, and stays in its lane through any outage.
+ * The lane applies it at most once, like any write.
  */
 final class QueuedPutBack extends QueuedWrite {
     private static final Logger LOG = LoggerFactory.getLogger(QueuedPutBack.class);
 
-    /** @param pop the blocking command, whose slots the operation has too */
+    /** @param pop the blocking command that took the elements. The put-back goes to the same partition and slots */
     QueuedPutBack(Write pop, byte[] operation) {
         super(
                 new Call(false, true, 0, QueuedPutBack::logFailure),
@@ -28,7 +29,7 @@ final class QueuedPutBack extends QueuedWrite {
         return false;
     }
 
-    /** The elements return to the head of their key before any later pop of this node. */
+    /** Never deferred, so that the elements are back in their key before any later pop from this node runs. */
     @Override
     boolean mayBeDeferred() {
         return false;

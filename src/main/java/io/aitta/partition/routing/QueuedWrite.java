@@ -9,12 +9,16 @@ import io.aitta.proto.record.v1.Operation;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
-/** A write in a {@link Lane}. The lock of its {@link TableLanes} guards it. */
+/** A write in a {@link Lane}. Guarded by the lock of the lane's {@link TableLanes}. */
 class QueuedWrite {
-    /** The second deferral covers an eviction or a wrong guess. After that the primary waits for the disk. */
+    /**
+     * How often the primary may defer a write to load its rows. The second time covers rows that were evicted again, or
+     * that the first load did not foresee. After that, the primary evaluates the write even if it must wait for the
+     * disk.
+     */
     private static final int MAX_DEFERRALS = 2;
 
-    /** What the writes of one call share. */
+    /** The state that the writes of one call of {@link Lanes#write} share. */
     static final class Call {
         private static final AtomicInteger LAST_NUMBER = new AtomicInteger();
 
@@ -33,10 +37,12 @@ class QueuedWrite {
 
         final Consumer<Response> observer;
 
-        /** How long its writes had until their deadline when it was made. */
+        /**
+         * The time from the call until its original deadline, in nanoseconds; 0 for waiters and the lane's own writes.
+         */
         final long timeoutNanos;
 
-        /** Whether its writes have filled an entry, and some are left. */
+        /** Whether the call has filled a log entry, and its remaining writes have yielded to those of other calls. */
         boolean hasFilledEntry;
 
         Call(boolean isFast, boolean isPatient, long timeoutNanos, Consumer<Response> observer) {
@@ -48,14 +54,17 @@ class QueuedWrite {
     }
 
     final Call call;
+
+    /** The index of this write in its call's list of writes. */
     final int position;
+
     final Write write;
     long deadlineNanos;
 
     /** Whether the caller has its response. */
     boolean isComplete;
 
-    /** How often the primary has deferred it. */
+    /** How often the primary has deferred this write. */
     int deferrals;
 
     QueuedWrite(Call call, int position, Write write, long deadlineNanos) {
@@ -65,23 +74,28 @@ class QueuedWrite {
         this.deadlineNanos = deadlineNanos;
     }
 
-    /** The same write for some of its slots. */
+    /** A copy of this write to all keys, restricted to the given slots, for one of the partitions that it spans. */
     QueuedWrite part(SlotRange slots) {
         var part = Write.toAllKeys(write.partition(), slots, write.operation()).from(write.connection());
         return new QueuedWrite(call, position, part, deadlineNanos);
     }
 
-    /** The writes of a connection stay in order when some are deferred. At least 0. */
+    /**
+     * The number, at least 0, of the connection that this write belongs to. When a write is deferred, the later writes
+     * with the same number wait behind it.
+     */
     final int connection() {
         return (call.isPatient ? call.number : write.connection()) & Integer.MAX_VALUE;
     }
 
-    /** Whether the primary may defer it instead of waiting for the disk. */
+    /** Whether the primary may defer this write instead of waiting for the disk. */
     boolean mayBeDeferred() {
         return deferrals < MAX_DEFERRALS;
     }
 
-    /** Starts its timeout again, so that it does not pay for the time that earlier writes of its call have taken. */
+    /**
+     * Restarts this write's timeout, so that the time taken by earlier writes of its call does not count against it.
+     */
     void renewDeadline(long nowNanos) {
         deadlineNanos += Math.max(0, nowNanos + call.timeoutNanos - deadlineNanos);
     }
@@ -93,7 +107,7 @@ class QueuedWrite {
                 : write.operation();
     }
 
-    /** Whether it still has to be sent. */
+    /** Whether this write still has to reach the primary. If not, the lane drops it. */
     boolean isNeeded() {
         return !isComplete;
     }
@@ -102,7 +116,10 @@ class QueuedWrite {
         return !isComplete;
     }
 
-    /** Whether only its present lane can tell what became of it. */
+    /**
+     * Whether this write must stay in its current lane after a split, because only that lane's primary can tell its
+     * outcome. Only a {@link QueuedWait} can be bound.
+     */
     boolean isBound() {
         return false;
     }

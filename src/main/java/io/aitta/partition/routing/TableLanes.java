@@ -15,9 +15,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The lanes of one table, and which of them has which slots. A lane gives slots to its children only while it has no batch in flight,
- * together with the writes that wait for them. So the writes to a slot keep their order across splits, whatever the callers
- * know of the topology. Its lock guards the lanes and their writes.
+ * The lanes of one table, and the hash slots that each of them owns. After a split, the parent's lane hands slots to
+ * the children's lanes only while it has no batch in flight, together with the queued writes to those slots. So the
+ * writes to a slot keep their order across splits, whatever the callers know of the topology. This object's lock guards
+ * the lanes and their writes.
  */
 final class TableLanes {
     private static final Logger LOG = LoggerFactory.getLogger(TableLanes.class);
@@ -27,7 +28,7 @@ final class TableLanes {
     private final PartitionId first;
     private final Map<Integer, Lane> lanes = new TreeMap<>();
 
-    /** By their first slots. */
+    /** The lanes that own slots, keyed by the first slot of their range. */
     private final TreeMap<Integer, Lane> owners = new TreeMap<>();
 
     /** The lanes that may have something to send at the end of the round. */
@@ -37,7 +38,7 @@ final class TableLanes {
 
     private boolean isClosed;
 
-    /** What to do once the lock is released. */
+    /** The actions to run once the lock is released: sending batches, and passing responses to callers. */
     private List<Runnable> effects = new ArrayList<>();
 
     TableLanes(Lanes node, PartitionId first) {
@@ -46,7 +47,9 @@ final class TableLanes {
         own(lane(0), SlotRange.ALL);
     }
 
-    /** Runs a change under the lock, and then its effects. */
+    /**
+     * Runs a change under the lock, then runs the actions that it has passed to {@link #later}, and schedules a sweep.
+     */
     void change(Runnable change) {
         apply(change);
         node.sweepSoon.run();
@@ -79,7 +82,7 @@ final class TableLanes {
         }
     }
 
-    /** Runs an action outside of the lock, because callers take locks of their own. */
+    /** Schedules an action for when the lock is released, because callers' observers take locks of their own. */
     void later(Runnable effect) {
         effects.add(effect);
     }
@@ -105,7 +108,10 @@ final class TableLanes {
         owners.put(slots.first(), lane);
     }
 
-    /** Appends a write to the lane of its slots. */
+    /**
+     * Appends a write to the lane that owns its slots. If several lanes own them, the write is divided among those
+     * lanes, or rejected if it must be atomic.
+     */
     void add(QueuedWrite write) {
         var slots = write.write.slots();
         if (isClosed) {
@@ -131,7 +137,12 @@ final class TableLanes {
         }
     }
 
-    /** Gives the slots that the topology has split off a lane to their lanes. Returns whether there were any. */
+    /**
+     * If the topology shows that a lane's partition has split, hands the slots that it has lost to the children's
+     * lanes. The parent must have no outstanding batch.
+     *
+     * @return whether any slots were handed over
+     */
     boolean followSplits(Lane parent) {
         var partitions = node.placements.siblingsOf(first);
         int id = parent.partition.partition();
@@ -147,7 +158,7 @@ final class TableLanes {
         return true;
     }
 
-    /** Returns false if the table was dropped, and its lanes are closed. */
+    /** Sweeps all lanes. If the table was dropped, closes them instead and returns false. */
     boolean sweep() {
         boolean isGone = node.placements.isGone(first);
         apply(() -> {

@@ -2,44 +2,47 @@
  * Sends writes and all kinds of reads to a replica that may serve them, on this node or another one. Start at
  * {@link io.aitta.partition.routing.PartitionRouter}.
  *
- * <p><b>Order holds by construction</b>, because no batch takes effect before the previous one is complete. A batch has the
- * next number of its lane's session ({@code SessionTable}). If its response is lost, the lane sends it again, to
- * whichever replica is primary by then, and gets the first outcomes. A later number makes the primary reject it. After
- * a split, a lane hands slots to its children between two batches, with the writes that wait for them
- * ({@code TableLanes}). A write's outcome is unknown only if its deadline passes first; a gRPC client then retries it
- * under its own session. With {@code Acknowledgement.FAST} the response is sent when the primary's disk has the entry,
- * so the write may be lost with the primary. It has no session, and is not sent again.
+ * <p><b>Order holds by construction</b>, because no batch takes effect before the previous one is complete. A batch has
+ * the next sequence number of its lane's write session ({@code SessionTable}). If its response is lost, the lane sends
+ * it again, to whichever replica is primary by then, and gets the outcomes of the attempt that took effect. Once the
+ * primary has seen a later sequence number, it rejects delayed copies of the batch. After a split, a lane hands slots
+ * to its children between two batches, with the writes that wait for them ({@code TableLanes}). A write's outcome is
+ * unknown only if its deadline passes first; a gRPC client then retries it under its own write session. With
+ * {@code Acknowledgement.FAST} the response is sent when the primary's disk has the entry, so the write may be lost
+ * with the primary. Such a write is not deduplicated, and is not sent again.
  *
- * <p><b>Over a long distance, batches overlap</b> ({@code Pipelining}), so that a write does not wait for the round trip of
- * the batch before it. A batch that is sent before the previous one has its outcomes is conditional. The primary evaluates
- * it only if it has itself evaluated the previous batch, and has not cut it short, deferred a write or rejected one as
- * misrouted. Otherwise the batch has no effect, and its writes go again behind those that are left. So the result is always
- * one that a single batch in flight could have had. A new primary rejects what it cannot check, which costs a round trip.
+ * <p><b>Over a long distance, batches overlap</b> ({@code Pipelining}), so that a write does not wait for the round
+ * trip of the batch before it. A batch that is sent before the previous one has its outcomes is conditional. The
+ * primary evaluates it only if it has itself evaluated the previous batch, and has not cut it short, deferred a write
+ * or rejected one as misrouted. Otherwise the batch has no effect, and its writes are sent again behind the writes that
+ * remain from the previous batch. So the result is always one that a single batch in flight could have had. A new
+ * primary rejects a conditional batch whose predecessor it has not evaluated, which costs a round trip.
  *
- * <p><b>Cold writes wait in their lane</b>, not at the primary, where they would hold up the batch of all connections. The
- * primary gives such a write the outcome "deferred", and likewise the later writes of its connection in that batch
- * ({@code Deferral}). That outcome is in the session like any other, so a batch that is sent again stays exactly-once. The
- * lane leaves the connection out of its batches until the primary reports that the rows are loaded, or for a second. A write
- * is deferred at most twice, and then evaluated whatever it has to read.
+ * <p><b>Cold writes wait in their lane</b>, not at the primary, where they would hold up the batch of all connections.
+ * The primary gives such a write the outcome "deferred", and likewise the later writes of its connection in that batch
+ * ({@code Deferral}). That outcome is stored in the write session like any other, so a batch that is sent again stays
+ * exactly-once. The lane leaves the connection out of its batches until the primary reports that the rows are loaded,
+ * or for a second. A write is deferred at most twice, and then evaluated whatever it has to read.
  *
  * <p><b>Redirects.</b> After a split, a partition rejects the keys that have left with {@code WRONG_PARTITION}, and the
  * node tries again: a write in its lane, a read with newer routes ({@code Routing.refresh}). A Redis connection adopts
  * new routes only when it has no steps queued, so that it reads its own writes.
  *
  * <p><b>Blocked clients wait at the primary</b> ({@code Waiters}). The write that makes an element available serves the
- * oldest of them in the same entry, and puts the result into its lane's mailbox, a session that the lane empties with
- * one long poll ({@code LaneWaiters}). Waiters are soft state: after a failover or split the poll shows a new epoch,
- * and the lane registers them again. The primary looks in the mailbox first, so nobody is served twice. A timeout is a
- * request in the lane, so it cannot cross a pop. Before the primary pops for a lane that it has not heard from just now, it
- * responds to the lane's poll and awaits the next one, which shows that the node is alive. If a result reaches its node but
- * no client, the node returns the elements with a write of its own ({@code QueuedPutBack}).
+ * oldest of them in the same entry, and puts the result into its lane's mailbox, a replicated list of results that the
+ * lane empties with one long poll ({@code LaneWaiters}). Waiters are soft state: after a failover or split the poll
+ * shows a new waiter epoch, and the lane registers them again. The primary looks in the mailbox first, so no waiter is
+ * served twice. A timeout is a cancellation that passes through the lane like a write, so the primary orders it before
+ * or after any pop for that waiter. Before the primary pops for a lane that it has not heard from just now, it responds
+ * to the lane's poll and awaits the next one, which shows that the node is alive. If a result reaches its node but no
+ * client, the node returns the elements with a write of its own ({@code QueuedPutBack}).
  *
  * <h2>Reads</h2>
  *
- * <p>Every response carries the replica's applied index. An index means the same on every replica, so a session
- * remembers it: any replica that has applied the log up to this index may serve its reads. An eventual read takes what
- * the nearest replica has. If it limits staleness, the replica must have applied an index that the primary reported in
- * response to a request sent within that limit.
+ * <p>Every response carries the replica's applied index. An index means the same on every replica, so a read session
+ * (session consistency) remembers the highest one that it has seen: any replica that has applied the log up to that
+ * index may serve the session's reads. An eventual read takes what the nearest replica has. If it limits staleness, the
+ * replica must have applied an index that the primary reported in response to a request sent within that limit.
  *
  * <p>A page of a scan, a count and the changes after an index are reads too, each with its own {@code Query}.
  * {@code PartitionRouter} serves them from the local replica if it may, and otherwise sends them to another as it sends

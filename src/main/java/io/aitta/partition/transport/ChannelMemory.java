@@ -10,10 +10,10 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Limits the memory of the messages on one kind of {@link DataConnection}, for all nodes together. A message that is
- * larger than a limit passes alone. Thread-safe.
+ * larger than a limit is still admitted, and then uses up the whole limit. Thread-safe.
  */
 final class ChannelMemory {
-    /** The bytes that were read, and their copy in the decoded message. */
+    /** An incoming message is charged twice its size: for the bytes that were read, and for their decoded copy. */
     private static final int COPIES = 2;
 
     private final long maxOfferedBytes;
@@ -25,8 +25,9 @@ final class ChannelMemory {
     private volatile CompletableFuture<?> hold = CompletableFuture.completedFuture(null);
 
     /**
-     * The messages that were {@link DataTransport#send sent} and wait. They need no share of their own: the requesting node has
-     * charged responses to its clients, and large entries and broadcasts are in this node's shares for them.
+     * Accounts for the queued messages of {@link DataTransport#send}. They need no heap share of their own: the
+     * requesting node has charged responses to its clients, and large log entries and broadcasts are already charged to
+     * other shares of this node.
      */
     final SendQueues sent;
 
@@ -48,7 +49,7 @@ final class ChannelMemory {
         offeredBytes.addAndGet(deltaBytes);
     }
 
-    /** A larger message cannot be received. */
+    /** The size of the largest message that this node accepts, in bytes. A larger one closes the connection. */
     long maxMessageBytes() {
         return Math.min(HeapShare.CLIENTS.bytesOf(heapBytes), SizeLimits.ENTRY);
     }
@@ -64,8 +65,9 @@ final class ChannelMemory {
     }
 
     /**
-     * Releases a message in a task of the executor on which its receiver runs. The task waits behind the receiver, so
-     * reading stops while that is busy, and TCP holds the sender back instead of a mailbox growing.
+     * Releases the charge for a received message. The release is a task on the executor that runs the message's
+     * receiver, so it queues behind the receiver's work. While the receiver is busy, reading therefore stops, and TCP
+     * slows down the sender instead of a mailbox growing.
      */
     void release(int messageBytes) {
         hold.whenComplete((done, failed) -> consumers.execute(() -> incomingBytes.release(charge(messageBytes))));

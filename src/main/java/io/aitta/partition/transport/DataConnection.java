@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * One kind of data connection to one node, with a thread that writes and one that reads. A message of any size is
  * streamed in chunks of the socket's buffer, after its length.
  *
- * <p>Both nodes send on the same socket, so both notice when it is closed or falls silent. The messages that wait are then
+ * <p>Both nodes send on the same socket, so both notice when it is closed or falls silent. The queued messages are then
  * dropped, the listener is told, and the connection is opened again. Nothing from the old socket is delivered after
  * something from the new one.
  *
@@ -36,7 +36,11 @@ final class DataConnection {
 
     static final long KEEP_ALIVE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** Longer than for heartbeats, which detect a lost node. This detects the loss of this connection alone. */
+    /**
+     * The connection is closed after this long without any data. It is longer than
+     * {@link PeerConnections#SILENCE_MILLIS}, which detects a lost node: this timeout only has to detect that this one
+     * connection has failed.
+     */
     static final int SILENCE_MILLIS = 4_000;
 
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -53,7 +57,12 @@ final class DataConnection {
         }
     }
 
-    /** @param plain is closed instead of a TLS socket, which would block on the thread that writes */
+    /**
+     * An open socket with its streams.
+     *
+     * @param plain the TCP socket beneath TLS. The connection is closed through it, because closing the TLS socket
+     *     would block while the writer thread is in a write
+     */
     private record Wire(Socket plain, DataInputStream in, DataOutputStream out) {
         static Wire of(Socket plain, Socket secured) throws IOException {
             plain.setSoTimeout(SILENCE_MILLIS);
@@ -73,7 +82,7 @@ final class DataConnection {
     private final DataTransport.Listener listener;
     private final Thread writer;
     private final Runnable wake = this::wake;
-    /** Held while a message is delivered. */
+    /** Held while a message is delivered, so that the readers of an old and a new socket never deliver at once. */
     private final Object delivery = new Object();
 
     // Guarded by this.
@@ -86,7 +95,10 @@ final class DataConnection {
 
     private volatile boolean isClosed;
 
-    /** @param address where to dial; empty if the other node does, or cannot be reached now */
+    /**
+     * @param address supplies the replication connection to the node, whose address is dialed. Empty if the other node
+     *     is the one that dials, or cannot be reached now
+     */
     DataConnection(
             NodeId node,
             Channel channel,
@@ -108,7 +120,8 @@ final class DataConnection {
     boolean offer(DataMessage message) {
         var next = new Queued(message, true, System.nanoTime());
         synchronized (this) {
-            // A node that does not read must not stop the messages to the others.
+            // Each connection may always queue a small amount. Otherwise one node that does not read could use up the
+            // shared limit, and block the messages to all other nodes.
             if (offeredBytes >= DataConnections.MAX_SMALL_BYTES && !memory.acceptsOffers()) {
                 return false;
             }
@@ -123,7 +136,8 @@ final class DataConnection {
         var next = new Queued(message, false, System.nanoTime());
         boolean isOverflowing;
         synchronized (this) {
-            // Only the backlog counts, so that a node that keeps up never loses its connection because others do not.
+            // Check only what is already queued, not the new message. A node that keeps up has an almost empty queue,
+            // so it never loses its connection because slow nodes have used up the shared limit.
             isOverflowing = !sent.admits(0);
             add(next);
         }
@@ -148,7 +162,7 @@ final class DataConnection {
         }
     }
 
-    /** All messages of a round are written together. */
+    /** Wakes the writer at the end of the current {@link Round}, so that the round's messages are written together. */
     private void flushSoon() {
         if (isClosed) {
             reset();
@@ -166,8 +180,8 @@ final class DataConnection {
     /** Reads from a connection that the other node has opened, until it ends. */
     void serve(Socket plain, Socket secured) throws IOException {
         var opened = Wire.of(plain, secured);
-        // After a pause, the backlog has connections that their sender abandoned. They must not replace the current
-        // one.
+        // After this process was paused, the accept backlog has connections that the other node has since abandoned.
+        // They must not replace the current connection, so wait for a first frame.
         PeerFrames.read(opened.in(), Type.PADDING);
         attach(opened);
         read(opened);
@@ -206,7 +220,7 @@ final class DataConnection {
         return true;
     }
 
-    /** Ends a connection, unless that has happened already. */
+    /** Closes the given connection, unless it is null or is no longer the current one. */
     private void lose(Wire lost) {
         if (lost != null) {
             drop(lost);
@@ -220,7 +234,12 @@ final class DataConnection {
         }
     }
 
-    /** @return false if {@code expected}, which may be null, is not the current connection */
+    /**
+     * Closes the connection, drops the queued messages, and tells the listener.
+     *
+     * @param expected the connection to close, or null to drop the messages that wait while there is no connection
+     * @return false if {@code expected} is not the current connection; nothing is done then
+     */
     private boolean drop(Wire expected) {
         synchronized (this) {
             if (wire != expected) {
@@ -299,12 +318,15 @@ final class DataConnection {
                 }
             }
         } catch (IOException | RuntimeException | Error e) {
-            // Everything, because this thread is never restarted.
+            // Catch everything, because this thread is never restarted.
             failed(to, e);
         }
     }
 
-    /** A message stays in the queue, and so in the limits, until it is written. */
+    /**
+     * The next message to write; null if there is none, or if {@code to} is no longer the current connection. A message
+     * stays in the queue, and counts against the memory limits, until it has been written.
+     */
     private synchronized Queued peek(Wire to) {
         return wire == to ? queue.peek() : null;
     }

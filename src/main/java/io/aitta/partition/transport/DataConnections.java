@@ -54,7 +54,7 @@ final class DataConnections implements DataTransport {
     /**
      * @param replication the replication connection to a node, which knows its address
      * @param consumers see {@link ChannelMemory#release}
-     * @param heapBytes the memory of which the limits are fractions
+     * @param heapBytes the size of the heap, from which the memory limits are derived
      */
     DataConnections(
             NodeId self,
@@ -109,7 +109,9 @@ final class DataConnections implements DataTransport {
         connectionFor(to, message).ifPresent(connection -> connection.send(message));
     }
 
-    /** Empty if the node is unknown, which is reported as a lost connection. */
+    /**
+     * The connection for a message of this size. If the node is unknown, reports a lost connection and returns empty.
+     */
     private Optional<DataConnection> connectionFor(NodeId node, DataMessage message) {
         var pair = pairs.get(node);
         if (pair == null) {
@@ -126,7 +128,7 @@ final class DataConnections implements DataTransport {
                 unknown -> new Pair(open(node, Channel.REQUESTS, requestMemory), open(node, Channel.BULK, bulkMemory)));
     }
 
-    /** Of two nodes, the one with the lower id dials. */
+    /** Creates one connection to a node. Both nodes send on the same socket, and the node with the lower id dials. */
     private DataConnection open(NodeId node, Channel channel, ChannelMemory memory) {
         boolean dials = self.value().compareTo(node.value()) < 0;
         return new DataConnection(
@@ -151,7 +153,10 @@ final class DataConnections implements DataTransport {
         pairs.values().forEach(pair -> pair.both().forEach(DataConnection::wake));
     }
 
-    /** Fails what is in flight to and from a node. */
+    /**
+     * Closes both connections to a node, which fails the requests in flight in either direction. They are then
+     * reopened.
+     */
     void reset(NodeId node) {
         Optional.ofNullable(pairs.get(node)).ifPresent(pair -> pair.both().forEach(DataConnection::reset));
     }

@@ -21,13 +21,14 @@ import java.util.stream.Stream;
  * <p>Each node reports its space once a second. A report expires after 5 s.
  */
 public final class DiskSpaceTracker {
-    private static final long MEMORY_NANOS = TimeUnit.SECONDS.toNanos(5);
+    /** How long a node's report is valid. */
+    private static final long REPORT_TTL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    private record Told(DiskSpace space, long atNanos) {}
+    private record Report(DiskSpace space, long atNanos) {}
 
     private final LongSupplier nanos;
     /** The nodes that are low on disk space. Copy-on-write, so that the write path only reads one field. */
-    private volatile Map<NodeId, Told> little = Map.of();
+    private volatile Map<NodeId, Report> lowOnSpace = Map.of();
 
     /** @param nanos the monotonic time, like {@link System#nanoTime()} */
     public DiskSpaceTracker(LongSupplier nanos) {
@@ -36,34 +37,34 @@ public final class DiskSpaceTracker {
 
     /** Stores a node's report on its disk space. */
     public void heard(NodeId node, DiskSpace space) {
-        if (space != DiskSpace.ENOUGH || !little.isEmpty()) {
+        if (space != DiskSpace.ENOUGH || !lowOnSpace.isEmpty()) {
             note(node, space);
         }
     }
 
     private synchronized void note(NodeId node, DiskSpace space) {
         long now = nanos.getAsLong();
-        var next = new HashMap<>(little);
-        next.values().removeIf(report -> now - report.atNanos() > MEMORY_NANOS);
+        var next = new HashMap<>(lowOnSpace);
+        next.values().removeIf(report -> now - report.atNanos() > REPORT_TTL_NANOS);
         if (space == DiskSpace.ENOUGH) {
             next.remove(node);
         } else {
-            next.put(node, new Told(space, now));
+            next.put(node, new Report(space, now));
         }
-        little = Map.copyOf(next);
+        lowOnSpace = Map.copyOf(next);
     }
 
     /** The disk space that the node has reported; {@link DiskSpace#ENOUGH} if it has not reported for 5 s. */
     public DiskSpace of(NodeId node) {
-        var report = little.get(node);
-        return report == null || nanos.getAsLong() - report.atNanos() > MEMORY_NANOS
+        var report = lowOnSpace.get(node);
+        return report == null || nanos.getAsLong() - report.atNanos() > REPORT_TTL_NANOS
                 ? DiskSpace.ENOUGH
                 : report.space();
     }
 
     /** Why writes must not add data to a partition with these replicas; empty if they may. */
     public Optional<String> growthRejection(Membership group) {
-        if (little.isEmpty()) {
+        if (lowOnSpace.isEmpty()) {
             return Optional.empty();
         }
         var low = with(DiskSpace.LOW, group.voters());

@@ -9,7 +9,7 @@ import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.List;
 
 /**
- * A message between nodes; see {@link PeerCodec}.
+ * The Raft messages that one node sends to another at one time, for any partitions. {@link PeerCodec} encodes it.
  *
  * @param sentMillis the sender's own wall clock, in Unix milliseconds
  * @param space the free space on the sender's disks
@@ -36,7 +36,10 @@ public record MessageBatch(NodeId from, NodeId to, long sentMillis, DiskSpace sp
         return ENVELOPE_BYTES + envelopes.stream().mapToLong(Envelope::size).sum();
     }
 
-    /** Whether it is a single large entry, which takes the bulk connection. */
+    /**
+     * Whether the batch is too large for the replication connection, and takes the bulk connection. That happens only
+     * if it has a single large log entry.
+     */
     public boolean isBulk() {
         return size() > SizeLimits.MESSAGE + ENVELOPE_BYTES;
     }

@@ -17,22 +17,25 @@ import java.util.function.LongSupplier;
  *
  * <p>The time is that of the wall clock while it is within {@link #MAX_ERROR_MILLIS} of the clocks of most nodes.
  * Otherwise the wall clock is considered wrong, and the nearest time within this limit is used. Every message between
- * nodes has the sender's time. Between messages, the monotonic clock advances it. Two nodes cannot tell which clock is
- * wrong, so each uses its own.
+ * nodes has the sender's time. Between messages, this node estimates that time with its own monotonic clock. Two nodes
+ * cannot tell which clock is wrong, so each uses its own.
  *
  * <p>If the wall clock jumps ahead of the monotonic clock, either it was set, or the machine was suspended and the
- * monotonic clock stood still. In both cases, leases must be renewed and the other nodes' clocks read again. Until two
- * of them are known, the time from before the jump counts as one more clock. So the jump is only trusted once another
- * node confirms it.
+ * monotonic clock stood still. In both cases, leases must be renewed and the other nodes' clocks read again. Until the
+ * clocks of two other nodes are known, the time from before the jump counts as one more clock. So the jump is only
+ * trusted once another node confirms it.
  */
 public final class NodeClock {
     /**
-     * The maximum error. The times of two primaries then never differ by more than is tolerated when batches are
-     * applied.
+     * How far this node's time may be from the median of the cluster's clocks. The times of two primaries then differ
+     * by at most {@link Evaluator#MAX_AHEAD_MILLIS}, which is what the evaluation of batches tolerates.
      */
     static final long MAX_ERROR_MILLIS = Evaluator.MAX_AHEAD_MILLIS / 2;
 
-    /** A pause that is shorter than this is harmless: a voter's promise outlasts the lease by more. */
+    /**
+     * The wall clock counts as having jumped if it gains more than this on the monotonic clock. A shorter suspension is
+     * harmless: a voter's promise not to elect another primary outlasts the primary's lease by more than this.
+     */
     private static final long JUMP_MILLIS = 50;
 
     /** The maximum time to wait for the other nodes' clocks after a jump. Each node sends its time once a second. */
@@ -50,16 +53,24 @@ public final class NodeClock {
     /** The difference between the wall clock and the monotonic clock at the last check. */
     private volatile long offsetMillis;
 
+    /** The monotonic time at which the last jump was detected; {@link Long#MIN_VALUE} if there was none. */
     private volatile long jumpedAtNanos = Long.MIN_VALUE;
+
     /** Until this monotonic time, batches get no timestamp unless the other nodes' clocks are known again. */
     private volatile long unsureUntilMillis = Long.MIN_VALUE;
     /** The difference between each other node's wall clock and this node's monotonic clock. */
     private final Map<NodeId, Long> others = new ConcurrentHashMap<>();
-    /** The monotonic time since which a node's messages have been far behind its entry in {@link #others}. */
+    /**
+     * For each node whose clock seems to have jumped back, the monotonic time in milliseconds since which its messages
+     * have been far behind its entry in {@link #others}. See {@link #SETBACK_MILLIS}.
+     */
     private final Map<NodeId, Long> behindSince = new HashMap<>();
-    /** The offset of the time from before the last jump; null if there was none, or if this node is alone. */
+    /**
+     * This node's offset (wall clock minus monotonic clock, in milliseconds) before the last jump. It stands in for
+     * another node's clock until two are known. Null if there was no jump, or if this node is alone.
+     */
     private Long beforeJump;
-    /** The limits that the other nodes' clocks set for this node's offset. */
+    /** The lowest and the highest offset, in milliseconds, that the other nodes' clocks allow for this node. */
     private volatile long least = Long.MIN_VALUE;
 
     private volatile long most = Long.MAX_VALUE;
@@ -88,7 +99,10 @@ public final class NodeClock {
         return TimeUnit.SECONDS.toMicros(now.getEpochSecond()) + TimeUnit.NANOSECONDS.toMicros(now.getNano());
     }
 
-    /** @return the wall clock minus the monotonic clock. A pause between the two readings can only make it too high */
+    /**
+     * The wall clock minus the monotonic clock, in milliseconds. A pause between the readings can only make it too
+     * high.
+     */
     private long measure() {
         long monotonic = monotonicMillis();
         return wallMillis.getAsLong() - monotonic;
@@ -108,7 +122,7 @@ public final class NodeClock {
 
     /** Unix time in milliseconds. Not monotonic: clock corrections can move it backwards. */
     public long millis() {
-        long offset = look();
+        long offset = checkForJump();
         return monotonicMillis() + Math.max(least, Math.min(most, offset));
     }
 
@@ -125,18 +139,18 @@ public final class NodeClock {
 
     /** Whether the machine may have been suspended since {@code nanosThen} on the monotonic clock. */
     public boolean hasJumpedSince(long nanosThen) {
-        look();
+        checkForJump();
         return jumpedAtNanos >= nanosThen;
     }
 
     /** Whether {@link #millis()} is reliable. If not, it may be too early, and no batch should get a timestamp. */
     public boolean isSure() {
-        look();
+        checkForJump();
         return unsureUntilMillis <= monotonicMillis();
     }
 
-    /** @return as {@link #measure} */
-    private long look() {
+    /** Measures the offset as {@link #measure} does, records a jump if there was one, and returns the offset. */
+    private long checkForJump() {
         long now = measure();
         if (now - offsetMillis > JUMP_MILLIS) {
             now = Math.min(now, measure());
@@ -150,7 +164,7 @@ public final class NodeClock {
         return now;
     }
 
-    /** Records a jump before the new offset, so that readers of the offset see the jump too. */
+    /** Records a jump. The new offset is stored last, so that a thread that sees the offset also sees the jump. */
     private synchronized void jump(long offset) {
         if (offset - offsetMillis <= JUMP_MILLIS) {
             // Another thread has recorded it.
@@ -162,22 +176,22 @@ public final class NodeClock {
             unsureUntilMillis = monotonicMillis() + TIMEOUT_MILLIS;
         }
         others.clear();
-        allow();
+        updateLimits();
         offsetMillis = offset;
     }
 
     /** Stores another node's time. */
-    public synchronized void heard(NodeId node, long itsMillis) {
-        look();
+    public synchronized void heard(NodeId node, long peerMillis) {
+        checkForJump();
         long now = monotonicMillis();
-        long offset = itsMillis - now;
+        long offset = peerMillis - now;
         boolean isBehind = others.getOrDefault(node, offset) - offset > MAX_ERROR_MILLIS;
         if (!isBehind || now - behindSince.computeIfAbsent(node, first -> now) >= SETBACK_MILLIS) {
             behindSince.remove(node);
             Long before = others.put(node, offset);
-            // This is called for every message, and sorts the clocks of all nodes.
+            // Skip this if nothing has changed: it sorts the clocks of all nodes, and heard() runs for every message.
             if (before == null || before != offset) {
-                allow();
+                updateLimits();
             }
         }
         unsureUntilMillis = Long.MIN_VALUE;
@@ -188,14 +202,14 @@ public final class NodeClock {
         others.keySet().retainAll(members);
         behindSince.keySet().retainAll(members);
         beforeJump = members.size() > 1 ? beforeJump : null;
-        allow();
+        updateLimits();
     }
 
     /**
-     * Computes the limits from the median of all clocks. If there are two medians, the one closer to this node's clock
-     * is used.
+     * Computes {@link #least} and {@link #most} from the median of all clocks. If there are two medians, the one closer
+     * to this node's clock is used.
      */
-    private void allow() {
+    private void updateLimits() {
         var clocks = new ArrayList<>(others.values());
         if (beforeJump != null && clocks.size() < 2) {
             clocks.add(beforeJump);

@@ -20,12 +20,12 @@ import org.apache.pekko.actor.typed.javadsl.AskPattern;
  * Thread-safe.
  */
 public final class NodeRpcClient {
-    /** @param lose completes the call without a response */
-    private record Call(NodeId node, Runnable lose) {}
+    /** @param abort completes the call with an empty result */
+    private record Call(NodeId node, Runnable abort) {}
 
     private final NodeId self;
     private final ClusterHealth health;
-    private final RemoteActorResolver residents;
+    private final RemoteActorResolver resolver;
     private final ActorSystem<?> system;
     private final Set<Call> inFlight = ConcurrentHashMap.newKeySet();
 
@@ -35,7 +35,7 @@ public final class NodeRpcClient {
         Optional<ActorRef<Object>> on(NodeId node, String actor);
     }
 
-    /** The caller must pass all lost nodes to {@link #lost}. */
+    /** The caller must call {@link #lost} for each node that becomes unreachable. */
     public NodeRpcClient(NodeId self, ClusterHealth health, ActorSystem<?> system) {
         this(
                 self,
@@ -44,10 +44,10 @@ public final class NodeRpcClient {
                 system);
     }
 
-    public NodeRpcClient(NodeId self, ClusterHealth health, RemoteActorResolver residents, ActorSystem<?> system) {
+    public NodeRpcClient(NodeId self, ClusterHealth health, RemoteActorResolver resolver, ActorSystem<?> system) {
         this.self = self;
         this.health = health;
-        this.residents = residents;
+        this.resolver = resolver;
         this.system = system;
     }
 
@@ -55,7 +55,7 @@ public final class NodeRpcClient {
      * Sends a request. Responses that arrive after the timeout are dropped.
      *
      * @param actor the name of the actor, which is directly under the user guardian
-     * @param limit above 0
+     * @param limit the timeout; above 0
      * @param request creates the request. The actor must send one response to the given reference
      * @return never fails. Empty if the node cannot be reached, is lost while it has the request, or does not respond
      *     within the timeout. Completes on a thread of Pekko's default dispatcher
@@ -78,7 +78,7 @@ public final class NodeRpcClient {
         }
         if (to.isEmpty() || !isReachable(node)) {
             // The node may have been lost before lost() could find this call.
-            call.lose().run();
+            call.abort().run();
         }
         return result;
     }
@@ -96,7 +96,7 @@ public final class NodeRpcClient {
     public void lost(NodeId node) {
         for (var call : inFlight) {
             if (call.node().equals(node)) {
-                call.lose().run();
+                call.abort().run();
             }
         }
     }
@@ -104,7 +104,7 @@ public final class NodeRpcClient {
     private Optional<ActorRef<Object>> find(NodeId node, String actor) {
         return node.equals(self)
                 ? Optional.of(resolve(system, system.address().toString(), actor))
-                : residents.on(node, actor);
+                : resolver.on(node, actor);
     }
 
     private static ActorRef<Object> resolve(ActorSystem<?> system, String address, String actor) {

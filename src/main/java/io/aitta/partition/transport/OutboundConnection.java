@@ -39,12 +39,16 @@ final class OutboundConnection {
     /** A peer rejects a new member's connections until it learns of the member, so do not warn right away. */
     private static final long WARN_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** @param batch null: a heartbeat is due */
+    /** @param batch null in {@link #HEARTBEAT}, the marker that makes the thread send a heartbeat at once */
     private record Queued(MessageBatch batch, long bytes) {}
 
     private static final Queued HEARTBEAT = new Queued(null, 0);
 
-    /** @param source the local address; null means any */
+    /**
+     * What is needed to open a connection to any node.
+     *
+     * @param source the local address to connect from; null means any
+     */
     record Dialer(InetSocketAddress source, Optional<NodeTls> tls, HealthMonitor health, IntSupplier clusterVersion) {}
 
     final String host;
@@ -229,7 +233,7 @@ final class OutboundConnection {
             LockSupport.parkNanos(since + RETRY_NANOS - now);
             return;
         }
-        // A proxy in front of a dead node accepts the connection and closes it.
+        // A proxy in front of a dead node accepts the connection and then closes it, so that counts as refused too.
         boolean isRefused = why instanceof ConnectException || socket.isConnected() && !isTimeout(why);
         dialer.health().dialed(node, isRefused);
         if (!hasWarned && now - lastWorkedNanos >= WARN_AFTER_NANOS) {
@@ -247,7 +251,7 @@ final class OutboundConnection {
         LockSupport.parkNanos(RETRY_NANOS);
     }
 
-    /** TLS wraps the timeouts of its handshake. */
+    /** Also checks the cause, because TLS wraps a timeout during its handshake in another exception. */
     private static boolean isTimeout(Throwable why) {
         return why instanceof SocketTimeoutException || why.getCause() instanceof SocketTimeoutException;
     }

@@ -38,7 +38,7 @@ public final class PeerCodec {
         return record(batch).toByteArray();
     }
 
-    /** It shares the data of the entries. */
+    /** Converts a batch to its protobuf message. The data of the log entries is shared, not copied. */
     static PeerBatchRecord record(MessageBatch batch) {
         var record = PeerBatchRecord.newBuilder()
                 .setRecordVersion(RECORD_VERSION)

@@ -48,7 +48,8 @@ import org.slf4j.LoggerFactory;
  * {@link HealthMonitor}.
  *
  * <p>Raft knows a peer only by its node id. So the Raft messages of a data directory that the topology has fenced
- * ({@link Topology#isFenced}) are dropped, and its node does not count as connected. It can still send requests.
+ * ({@link Topology#isFenced}) are dropped, and its node does not count as connected. A fenced node can still send
+ * requests.
  *
  * <p>Memory is bounded by three connections for each known node, and {@value #MAX_UNAUTHENTICATED} that have not been
  * accepted yet.
@@ -81,7 +82,10 @@ public final class PeerConnections implements AutoCloseable {
 
     private record Inbound(long process, String incarnation, Socket socket) {}
 
-    /** Decodes the heartbeats of one connection. Each lists all nodes, and is nearly always the same as the last one. */
+    /**
+     * Decodes the heartbeats of one connection. A heartbeat lists all nodes and nearly always equals the previous one,
+     * so the last result is cached.
+     */
     private static final class HeartbeatDecoder {
         private byte[] lastBytes;
         private Heartbeat last;
@@ -102,7 +106,7 @@ public final class PeerConnections implements AutoCloseable {
     private final SendQueues sendQueues = new SendQueues(HeapShare.SEND_QUEUES.bytes());
     private final Map<NodeId, Inbound> inbound = new ConcurrentHashMap<>();
     private final Queue<Socket> unauthenticated = new ConcurrentLinkedQueue<>();
-    /** For each node, the member whose address was dialed last. Guarded by this. */
+    /** For each node id, the process id of the cluster member whose address was dialed last. Guarded by this. */
     private final Map<NodeId, Long> dialedMembers = new HashMap<>();
 
     // Set once, before any thread starts.
@@ -160,7 +164,8 @@ public final class PeerConnections implements AutoCloseable {
     }
 
     /**
-     * Sets who is told of the greetings that are not accepted. They have passed the TLS handshake, if there is one.
+     * Sets the listener for greetings that this node rejects. If TLS is configured, their senders have passed its
+     * handshake.
      *
      * @param listener called on several threads; must not block
      */
@@ -168,7 +173,7 @@ public final class PeerConnections implements AutoCloseable {
         rejectionListener = listener;
     }
 
-    /** The heap that the messages take which are being received on the data connections, in bytes. */
+    /** The heap used by the messages that are being received on the data connections, in bytes. */
     public long incomingBytes() {
         return Optional.ofNullable(data).map(DataConnections::incomingBytes).orElse(0L);
     }
@@ -217,7 +222,7 @@ public final class PeerConnections implements AutoCloseable {
     public void send(NodeId node, MessageBatch batch) {
         var connection = outbound.get(node);
         if (connection != null && data != null && batch.isBulk()) {
-            // It would delay the heartbeats, and the entries of other partitions.
+            // On the replication connection, a large entry would delay the heartbeats and other partitions' entries.
             data.send(
                     node,
                     DataMessage.newBuilder().setRaft(PeerCodec.record(batch)).build());
@@ -227,8 +232,8 @@ public final class PeerConnections implements AutoCloseable {
     }
 
     /**
-     * Keeps the bulk message that is being delivered charged until a future completes, which it must. Further bulk data is
-     * read only while there is memory for it.
+     * Keeps the memory of the bulk message that is being delivered charged until {@code done} completes. Further bulk
+     * data is read only while there is memory for it, so {@code done} must complete eventually.
      */
     public void holdBulkUntil(CompletableFuture<?> done) {
         withData(all -> all.holdBulkUntil(done));
@@ -381,9 +386,9 @@ public final class PeerConnections implements AutoCloseable {
     }
 
     /**
-     * A node is accepted if it is a member, or if the topology knows its data directory. Otherwise it may belong to
-     * another cluster that has taken over an old address. While one process of a node is connected, no other is
-     * accepted.
+     * A node is accepted if it is a member, or if the topology knows its data directory. Any other node may belong to
+     * another cluster that has taken over an old address. While one process of a node is connected, no other process
+     * with that node id is accepted.
      */
     private boolean isAcceptable(PeerGreeting greeting) {
         var node = new NodeId(greeting.getFromNode());
@@ -426,8 +431,8 @@ public final class PeerConnections implements AutoCloseable {
 
     private void receive(PeerGreeting greeting, Socket socket, DataInputStream in) throws IOException {
         var node = new NodeId(greeting.getFromNode());
-        // After a pause, the backlog has connections that their sender abandoned long ago. They close before the first
-        // heartbeat, and must not replace the current one.
+        // After this process was paused, the accept backlog has connections that their sender abandoned long ago. They
+        // close before the first heartbeat, and must not replace the current connection.
         var heartbeats = new HeartbeatDecoder();
         var first = heartbeats.decode(PeerFrames.read(in, Type.HEARTBEAT));
         var connection = new Inbound(greeting.getProcess(), greeting.getIncarnation(), socket);
@@ -477,10 +482,11 @@ public final class PeerConnections implements AutoCloseable {
     private void heard(NodeId node, Inbound connection, Heartbeat heartbeat) {
         boolean isFenced = isFenced(node, connection);
         if (isFenced && !isMember(node, connection.process())) {
-            // It would keep the node's other process from connecting.
+            // Close the connection of the fenced process, or it would keep the node's new process from connecting.
             close(connection.socket());
         }
-        // The monitor's lock orders this against the loss of the same node.
+        // Hold the monitor's lock, so that this heartbeat cannot be recorded after ended() has reported the node as
+        // lost.
         synchronized (health) {
             if (inbound.get(node) == connection) {
                 health.heard(node, connection.process(), isFenced ? heartbeat.withoutReplicas() : heartbeat);
@@ -491,6 +497,10 @@ public final class PeerConnections implements AutoCloseable {
         }
     }
 
+    /**
+     * Reports a node as lost after its inbound connection has ended, unless the node reconnects within
+     * {@link #RECONNECT_NANOS}. After a timeout ({@code isSilent}), there is no such grace period.
+     */
     private void ended(NodeId node, Inbound connection, boolean isSilent) {
         long until = System.nanoTime() + (isSilent ? 0 : RECONNECT_NANOS);
         while (until - System.nanoTime() > 0) {

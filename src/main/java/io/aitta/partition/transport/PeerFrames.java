@@ -16,13 +16,15 @@ import java.net.ProtocolException;
  * being reopened, instead of passing the heartbeats and losing the writes.
  */
 final class PeerFrames {
-    /** The same in all releases: the greeting says which cluster versions a node supports. */
+    /**
+     * The first four bytes in each direction. The same in all releases: the greeting carries the supported versions.
+     */
     static final int MAGIC = 0x41495403;
 
-    /** A greeting is larger than a jumbo frame. */
+    /** The bytes of padding after a greeting, which make it larger than a jumbo frame. */
     static final int GREETING_PADDING = 10_000;
 
-    /** A heartbeat is larger than an Ethernet frame. */
+    /** The size in bytes to which a heartbeat is padded, so that it is larger than an Ethernet frame. */
     static final int HEARTBEAT_PADDING = 1_600;
 
     private static final byte[] ZEROS = new byte[GREETING_PADDING];
@@ -32,7 +34,9 @@ final class PeerFrames {
         GREETING(1 << 10),
         HEARTBEAT(64 << 10),
         BATCH(SizeLimits.FRAME),
-        /** Only on a {@link DataConnection}, which limits its size by the heap. */
+        /**
+         * Sent only on a {@link DataConnection}, where {@link ChannelMemory#maxMessageBytes} limits the size instead.
+         */
         DATA(0);
 
         private final int maxBytes;
@@ -61,7 +65,7 @@ final class PeerFrames {
         out.write(ZEROS, 0, bytes);
     }
 
-    /** Writes a heartbeat, which lists all nodes. The padding adds only what it lacks of {@link #HEARTBEAT_PADDING}. */
+    /** Writes a heartbeat, and pads it to {@link #HEARTBEAT_PADDING} bytes. In a large cluster it needs no padding. */
     static void writeHeartbeat(DataOutputStream out, byte[] heartbeat) throws IOException {
         write(out, Type.HEARTBEAT, heartbeat);
         pad(out, Math.max(0, HEARTBEAT_PADDING - heartbeat.length));

@@ -10,7 +10,10 @@ import io.aitta.common.HeapPool;
  * (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998). Thread-safe.
  */
 final class SendQueues {
-    /** A queue may always hold this much, so that votes and acknowledgements pass. With 100 nodes, that is 6 MiB. */
+    /**
+     * A queue may always hold this much, so that votes and acknowledgements pass. With 100 nodes, these reserves add up
+     * to 6 MiB.
+     */
     static final int RESERVED_BYTES = 64 << 10;
 
     private final HeapPool pool;

@@ -8,7 +8,7 @@
  * <ul>
  *   <li><b>Replication</b>, one in each direction: Raft's messages and the heartbeats.
  *   <li><b>Requests</b>: forwarded requests, responses and broadcasts of up to 64 KiB.
- *   <li><b>Bulk</b>: larger ones, the chunks of snapshots, and log entries above 1 MiB.
+ *   <li><b>Bulk</b>: larger messages of those kinds, the chunks of snapshots, and log entries above 1 MiB.
  * </ul>
  *
  * <p>The last two are the {@code DataTransport}, which {@code RequestTransport}, {@code SnapshotTransport} and
@@ -17,8 +17,8 @@
  * <ul>
  *   <li><b>A message has any size</b>, up to a quarter of the receiver's heap. The receiver charges its length before
  *       it allocates ({@code ChannelMemory}), and stops reading while the replicas' threads are behind.
- *   <li><b>Queues are bounded.</b> If too much waits to be sent, requests and the results of reads are rejected with
- *       {@code OVERLOADED}.
+ *   <li><b>Queues are bounded.</b> If too many bytes are queued for sending, requests and the results of reads are
+ *       rejected with {@code OVERLOADED}.
  *   <li><b>The transport resends nothing.</b> Both nodes learn that a connection is lost ({@code DataConnection}).
  *       Lanes then send their batches again at once, reads are repeated, and subscribers learn of the gap. A response
  *       goes directly to the request's origin; if a request is lost after it was forwarded again, it fails at its

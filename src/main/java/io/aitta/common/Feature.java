@@ -3,10 +3,10 @@ package io.aitta.common;
 import java.util.Arrays;
 
 /**
- * What each cluster version brings. Anything that an older release could not read or execute is a feature: a command, a
- * field of a request, a message between nodes, a format on disk. A node uses it only if it {@linkplain #isEnabledAt is
- * enabled}, and the cluster version is raised only when every node supports it. Until then, old and new releases run
- * together and can replace each other. CONTRIBUTING.md has the recipe.
+ * The features that each cluster version enables. Anything that an older release could not read or execute is a
+ * feature: a command, a field of a request, a message between nodes, a format on disk. A node uses a feature only if
+ * that feature {@linkplain #isEnabledAt is enabled}, and the cluster version is raised only when every node supports
+ * it. Until then, old and new releases run together and can replace each other. CONTRIBUTING.md has the recipe.
  */
 public enum Feature {
     /** Everything in release 0.1.0. */
@@ -20,9 +20,11 @@ public enum Feature {
     STRICT_WATCH(2),
     /** The receiver of a snapshot has several requests in flight. */
     SNAPSHOT_WINDOW(2),
-    /** A node retains more than 256 MiB of binlog, and the chunks of a history grow with it. */
+    /**
+     * A node may retain more than 256 MiB of binlog, and the chunks that index the binlog's history grow with its size.
+     */
     LONG_BINLOGS(2),
-    /** Redis's TIME outside of scripts is an operation of a partition. */
+    /** Redis's TIME outside of scripts can run as an operation of a partition, and returns that partition's time. */
     TIME_OF_PARTITION(2),
 
     /** The commands, options and types that Redis 8.8 and Valkey 9.1 have beyond those of Redis 7.4. */
@@ -33,7 +35,7 @@ public enum Feature {
 
     /** The reads that an export to Redis needs: all rows of one key, and changes with the names of their commands. */
     EXPORT_TO_REDIS(2),
-    /** A table that follows a Redis server has its position in the apply state, and no longer in a key. */
+    /** A table that replicates a Redis server stores its replication position in the apply state, not in a key. */
     FOLLOWING_STATE(2),
     /** Backup format 5: a partition is read and stored in segments, which are compressed with LZ4. */
     BACKUP_SEGMENTS(2),

@@ -27,13 +27,14 @@ public final class HeapBudget {
         }
     }
 
-    /** The pool to which a share is charged, unless the share has its own accounting: see {@link #measure}. */
+    /** The pool that counts a share's use. A share whose owner counts for itself uses {@link #measure} instead. */
     public HeapPool pool(HeapShare share) {
         return pools.get(share);
     }
 
     /**
-     * Reports a share from the accounting of its owner, such as a cache that weighs its entries.
+     * Makes a share report the numbers of its owner, such as a cache that weighs its entries, instead of those of its
+     * pool.
      *
      * @param limitBytes differs from the share's size if a setting overrides it
      * @param usedBytes called on any thread; must not block

@@ -7,7 +7,7 @@ package io.aitta.common;
 public final class HeapPool {
     private final long limitBytes;
 
-    /** The pool of which this is a part; null if there is none. */
+    /** The parent pool, in which this pool's charges also count; null unless this pool was made by {@link #part}. */
     private final HeapPool whole;
 
     /** Written under the lock of this pool. */
@@ -51,7 +51,7 @@ public final class HeapPool {
         }
     }
 
-    /** What one owner holds. Not thread-safe. */
+    /** The bytes that one owner, such as a replica, has charged to the pool. Not thread-safe. */
     public final class Charge {
         private long bytes;
 

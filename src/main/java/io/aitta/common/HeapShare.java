@@ -6,8 +6,9 @@ import java.util.Locale;
  * The division of a node's heap. Memory that grows with clients, requests or data is charged to one of these shares, and
  * is limited for the whole node, because tables split by themselves and nobody chooses the number of partitions.
  *
- * <p>The shares add up to seven eighths of the heap. The rest is for the fixed cost of the node and of its replicas, and
- * for the garbage collector. A request that is larger than its share may pass alone.
+ * <p>The shares add up to seven eighths of the heap. The rest is for the fixed cost of the node and of its replicas,
+ * and for the garbage collector. A request that is larger than its share may still be admitted, if no other request
+ * uses that share.
  */
 public enum HeapShare {
     /** Connections, requests and unsent responses. The default of {@code aitta.limits.memory}. */
@@ -19,30 +20,46 @@ public enum HeapShare {
      * Evicted entries are read from the binlog.
      */
     LOG_CACHE(1),
-    /** The sessions of primaries. Evicted sessions are read from the store. */
+    /** The write sessions that primaries cache to deduplicate retries. Evicted sessions are read from the store. */
     SESSIONS(1),
-    /** The keys that primaries have removed lately, for Redis's WATCH. An eviction aborts the transactions from before it. */
+    /**
+     * The keys that primaries have removed recently, which Redis's WATCH must notice. When such a record is evicted,
+     * the transactions whose WATCH is older than the record are aborted.
+     */
     REMOVALS(1),
-    /** Blocked commands at primaries. When it is full, further ones are rejected. */
+    /** Blocked commands at primaries. When the share is full, further blocking commands are rejected. */
     WAITERS(2),
-    /** Writes that wait for a replica's log. When it is full, further ones are rejected. */
+    /** Writes that wait to be appended to a replica's log. When the share is full, further writes are rejected. */
     WRITE_QUEUES(6),
     /**
-     * The effects of uncommitted entries. When it is full, a primary appends an entry only after its last has committed, and
-     * the entry counts as a large write unless it has only a few kilobytes.
+     * The effects of uncommitted log entries. When the share is full, a primary appends an entry only after its
+     * previous entry has committed, and the new entry is charged to {@link #LARGE_WRITES} unless it has only a few
+     * kilobytes.
      */
     UNCOMMITTED(1),
-    /** Large reads in progress. When it is full, further ones are rejected. */
+    /** Large reads in progress. When the share is full, further large reads are rejected. */
     LARGE_READS(5),
-    /** Large writes in progress, each byte of which has several copies. When it is full, further ones are rejected. */
+    /**
+     * Large writes in progress, with the several copies that each needs. When the share is full, further large writes
+     * are rejected.
+     */
     LARGE_WRITES(4),
-    /** Published messages: 3/8 each for those that wait to be sent and for unconfirmed ones, and 1/4 for channel names. */
+    /**
+     * Pub/sub: 3/8 of the share for messages that wait to be sent, 3/8 for messages that are not confirmed yet, and 1/4
+     * for channel names.
+     */
     PUB_SUB(4),
-    /** The chunks of snapshots in flight, divided among the node's transfers. Each transfer may have at least one. */
+    /**
+     * The chunks of snapshots in flight, divided among the node's transfers. Each transfer may always have one chunk in
+     * flight.
+     */
     SNAPSHOTS(1),
     /** Messages from other nodes that are being received: half for bulk data, a quarter each for requests and the cluster port. */
     PEERS(4),
-    /** Raft's messages that wait to be sent. When it is nearly full, those for the slowest nodes are dropped and resent later. */
+    /**
+     * Raft's messages that wait to be sent. When the share is nearly full, messages for the slowest nodes are dropped
+     * and resent later.
+     */
     SEND_QUEUES(2);
 
     private static final int PARTS_PER_HEAP = 64;

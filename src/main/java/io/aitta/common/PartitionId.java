@@ -2,12 +2,12 @@ package io.aitta.common;
 
 /**
  * The unique name of a partition. A table that is dropped and recreated is a different table, so the name contains the
- * epoch in which the table was created.
+ * topology epoch in which the table was created.
  *
  * @param table the table's name
- * @param tableEpoch the epoch in which the table was created; 0 only for {@link #META}
- * @param partition its id within the table, assigned in order from 0. It says nothing about its keys: see
- *     {@link SlotMap}
+ * @param tableEpoch the topology epoch in which the table was created; 0 only for {@link #META}
+ * @param partition the partition's number within the table, assigned in order from 0. The number says nothing about
+ *     which keys the partition has: see {@link SlotMap}
  */
 public record PartitionId(String table, long tableEpoch, int partition) implements Comparable<PartitionId> {
     /** The one partition of the system table that holds the topology. */

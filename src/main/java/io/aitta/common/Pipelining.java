@@ -14,10 +14,15 @@ import java.util.concurrent.TimeUnit;
 public final class Pipelining {
     public static final int MAX_IN_FLIGHT = 64;
 
-    /** Further batches are spread over the round trip. Otherwise a busy sender would use up its limit at once, and stall. */
+    /**
+     * This many batches may be sent back to back. Further ones, up to {@link #MAX_IN_FLIGHT}, are spread over the round
+     * trip. Otherwise a busy sender would use up its limit at once, and stall until the first response.
+     */
     static final int UNPACED_IN_FLIGHT = 32;
 
     private static final int PACED_BATCHES_PER_ROUND_TRIP = 16;
+
+    /** A round trip that takes at least this long counts as slow. */
     private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     /** Batches overlap after this many slow round trips in a row, if no round trip was fast for {@link #MEMORY_NANOS}. */

@@ -23,7 +23,7 @@ public record Release(String name, int minVersion, int maxVersion) {
     /**
      * Why a node of this release must not run, and what to do; empty if it may.
      *
-     * @param what has this version, such as "the cluster"
+     * @param what names the thing that has this cluster version, such as "the cluster", for the message
      */
     public Optional<String> problemWith(String what, int clusterVersion) {
         if (supports(clusterVersion)) {

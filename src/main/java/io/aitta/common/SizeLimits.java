@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.function.ToLongFunction;
 
 /**
- * Internal sizes that several layers share, in bytes. Clients see none of them: their limits are the two of
- * {@code LimitSettings}. {@code SizeLimitsTest} checks how they depend on each other.
+ * Internal sizes that several layers share, in bytes. Clients see none of them: the limits for clients, on values and
+ * on requests, are in {@code LimitSettings}. {@code SizeLimitsTest} checks how they depend on each other.
  */
 public final class SizeLimits {
     private SizeLimits() {}
@@ -16,7 +16,10 @@ public final class SizeLimits {
     /** The highest value of {@code aitta.limits.request-bytes}. */
     public static final int MAX_REQUEST = 256 << 20;
 
-    /** No log entry, binlog row or message is larger: the changes and the outcome of one operation, and some small ones. */
+    /**
+     * The upper bound for any log entry, binlog row or message. It has space for the changes and the outcome of one
+     * operation of the maximum size, and for some small operations beside it.
+     */
     public static final int ENTRY = 2 * MAX_REQUEST + (16 << 20);
 
     /**
@@ -34,7 +37,10 @@ public final class SizeLimits {
      */
     public static final int APPEND = 900_000;
 
-    /** The maximum size of a log entry with several operations, apart from a slow last one and evicted sessions. */
+    /**
+     * The maximum size of a log entry with several operations. An entry may exceed it by its last operation, if that
+     * was slow to evaluate, and by the records of evicted write sessions.
+     */
     public static final int BATCH = 640 << 10;
 
     /** Once an entry's operations have read and written this many bytes, further operations wait for the next entry. */

@@ -13,7 +13,8 @@ import java.util.stream.IntStream;
  */
 public final class SlotMap {
     private final Map<Integer, SlotRange> ranges = new LinkedHashMap<>();
-    // Both in the order of the slots, for a look-up that allocates nothing.
+    // Parallel arrays, sorted by slot: partitions[i] owns the range that starts at firstSlots[i]. A lookup in them
+    // allocates nothing.
     private final int[] firstSlots;
     private final int[] partitions;
 
@@ -53,7 +54,7 @@ public final class SlotMap {
         return Arrays.stream(partitions);
     }
 
-    /** The slots of each partition, in their order. */
+    /** The slots of each partition by its id, in the order of the slots. */
     public Map<Integer, SlotRange> ranges() {
         return Collections.unmodifiableMap(ranges);
     }

@@ -49,7 +49,10 @@ public record SlotRange(int first, int last) {
         return new SlotRange(first * KeyHash.SLOTS_PER_BUCKET, (last + 1) * KeyHash.SLOTS_PER_BUCKET - 1);
     }
 
-    /** One of {@code parts} ranges with nearly the same number of buckets, as the partitions of a new table get them. */
+    /**
+     * Divides all buckets into {@code parts} nearly equal ranges, and returns the range at {@code index}, counted from
+     * 0. The partitions of a new table get their slots this way.
+     */
     public static SlotRange evenPart(int index, int parts) {
         if (parts < 1 || parts > KeyHash.BUCKETS) {
             throw new IllegalArgumentException("a table has 1 to " + KeyHash.BUCKETS + " partitions, not " + parts);

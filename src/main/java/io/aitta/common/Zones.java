@@ -14,12 +14,12 @@ public final class Zones {
         return dot <= 0 ? zone : zone.substring(0, dot);
     }
 
-    /** Whether {@code name} is that of the zone, or of its region. */
+    /** Whether {@code name} is the name of the zone or of the zone's region: {@code east} covers {@code east.a}. */
     public static boolean covers(String name, String zone) {
         return name.equals(zone) || name.equals(regionOf(zone));
     }
 
-    /** Whether one of the names {@link #covers} the zone. No names stand for all zones. */
+    /** Whether one of the names {@link #covers} the zone. An empty collection allows every zone. */
     public static boolean allow(Collection<String> names, String zone) {
         return names.isEmpty() || names.contains(zone) || names.contains(regionOf(zone));
     }

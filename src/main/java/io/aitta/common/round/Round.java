@@ -22,7 +22,7 @@ public final class Round {
 
     private final BooleanSupplier isLastTask;
 
-    /** Guarded by this. Null once the round has stopped deferring. */
+    /** The actions to run at the end of the round. Null after {@link #stopDeferring}. Guarded by this. */
     private List<Runnable> actions = new ArrayList<>();
 
     /** @param isLastTask tells whether the round has no work after its current task */
@@ -65,7 +65,7 @@ public final class Round {
 
     private void end() {
         CURRENT.set(null);
-        // One at a time, so that another thread can take the rest if an action turns out slow.
+        // Remove one action at a time, so that another thread can take over the remaining actions if one is slow.
         for (Runnable action; (action = nextAction()) != null; ) {
             attempt(action);
         }
@@ -76,9 +76,10 @@ public final class Round {
     }
 
     /**
-     * Makes later actions of this round run immediately, because its thread is held up. Any thread may call it.
+     * Makes the actions that this round gets from now on run immediately. Called, by any thread, when the round's own
+     * thread is stuck in a slow task.
      *
-     * @return runs the actions that were deferred so far; empty if there are none
+     * @return a task that runs the actions that were deferred so far; empty if there are none
      */
     synchronized Optional<Runnable> stopDeferring() {
         var deferred = Optional.ofNullable(actions).filter(some -> !some.isEmpty());

@@ -24,9 +24,9 @@ import org.apache.pekko.dispatch.ThreadPoolConfig;
  * A thread pool that works in {@link Round rounds}. A worker runs the waiting tasks in order, and the tasks that these
  * create, until none is left. So a round grows with the load, and a lone task is not delayed.
  *
- * <p>Few workers make large batches, but a slow task must not hold up the others. So a monitor <em>detaches</em> a worker
- * that has been in one task for some milliseconds, as Go's scheduler does: other threads take over the queue and the
- * round's deferred actions, and the worker ends with its task.
+ * <p>Few workers make large batches, but a slow task must not hold up the others. So a monitor <em>detaches</em> a
+ * worker that has been in one task for some milliseconds, as Go's scheduler does: other threads take over the queue and
+ * the round's deferred actions, and the detached worker exits when its task is done.
  *
  * <p>With a {@link Poller}, the executor is an event loop: its one worker polls for I/O between rounds, and the thread
  * that replaces a detached worker takes over the polling too. Thread-safe.
@@ -38,10 +38,15 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     private static final long SLOW_TASK_NANOS = TimeUnit.MILLISECONDS.toNanos(4);
     private static final long MONITOR_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-    /** Longer than the interval of the timers that an idle node has, so that those start no threads. */
+    /**
+     * How long an idle thread is kept. Longer than the intervals of an idle node's timers, so that they reuse threads.
+     */
     private static final long KEEP_ALIVE_SECONDS = 60;
 
-    /** A partition can hold up one thread for each worker, so this many can be slow without affecting others. */
+    /**
+     * How many detached threads there may be for each worker. A slow partition occupies one thread, so this many
+     * partitions for each worker can be slow without delaying the others.
+     */
     private static final int DETACHED_PER_WORKER = 64;
 
     /** The I/O of an event loop. */
@@ -50,7 +55,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
          * Handles the I/O that is ready, and submits tasks for all work that may be slow. Calls never overlap, but
          * successive calls may come from different threads.
          *
-         * @param mayBlock whether the call may wait for I/O. A change to false is followed by {@link #wakeUp}
+         * @param mayBlock tells whether the call may wait for I/O. When it turns false, {@link #wakeUp} is called
          */
         void poll(BooleanSupplier mayBlock);
 
@@ -66,8 +71,9 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
 
     /**
-     * The workers that are running and not detached. Whoever removes one gives up its place in {@link #working}, except
-     * that a worker leaves this set while it polls, so that it cannot be detached then.
+     * The workers that are running and not detached. The thread that removes a worker from this set also decrements
+     * {@link #working}. The exception is polling: a worker leaves the set while it polls, so that it cannot be detached
+     * then, but still counts as working.
      */
     private final Set<Worker> workers = ConcurrentHashMap.newKeySet();
 
@@ -79,13 +85,15 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     private final Runnable wake = this::wake;
     private final BooleanSupplier hasNoTasks = tasks::isEmpty;
 
-    /** @param maxDetached beyond this many slow tasks, further ones keep their workers, and the queue waits for them */
+    /**
+     * @param maxDetached the most detached workers. Beyond that, a slow task keeps its worker, and queued tasks wait
+     */
     RoundExecutor(int maxWorkers, int maxDetached, ThreadFactory factory) {
         this(maxWorkers, maxDetached, factory, null);
     }
 
     private RoundExecutor(int maxWorkers, int maxDetached, ThreadFactory factory, Poller poller) {
-        // The counters bound the threads. The pool only reuses them.
+        // The fields working and detached limit the number of threads. The superclass only serves to reuse threads.
         super(
                 0,
                 Integer.MAX_VALUE,
@@ -199,7 +207,9 @@ public final class RoundExecutor extends ThreadPoolExecutor {
             round = new Round(hasNoTasks);
         }
 
-        /** After the shutdown no thread starts, so those that are left run the remaining tasks. */
+        /**
+         * A detached worker takes no more tasks, except after shutdown, when no thread can be started to replace it.
+         */
         private boolean takesTasks() {
             return !isDetached || isShutdown();
         }
@@ -220,7 +230,8 @@ public final class RoundExecutor extends ThreadPoolExecutor {
             if (nowNanos - taskBeganNanos < SLOW_TASK_NANOS) {
                 return;
             }
-            // Also at the bound, because the earlier tasks of the round are complete.
+            // Do this even if no more workers may be detached: the round's earlier tasks are complete, and their
+            // deferred actions must not wait for the slow task.
             round.stopDeferring().ifPresent(RoundExecutor.super::execute);
             if (detached.get() < maxDetached && workers.remove(this)) {
                 isDetached = true;
@@ -243,7 +254,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
             threads = threads(config);
         }
 
-        /** @param config of the dispatcher */
+        /** The number of workers for a dispatcher with this configuration. */
         public static int threads(Config config) {
             return ThreadPoolConfig.scaledPoolSize(
                     config.getInt("threads.min"), config.getDouble("threads.factor"), config.getInt("threads.max"));

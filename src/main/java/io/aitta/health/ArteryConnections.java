@@ -23,7 +23,10 @@ public final class ArteryConnections {
     private static final int ORDINARY_STREAM = Association.OrdinaryQueueIndex();
     private static final Field STREAMS = streamsField();
 
-    /** Artery abandons a stream after three reconnections, which take at least 1.4 s. Each stream must be seen once. */
+    /**
+     * The interval of {@link #abortReplacedStreams}. A sweep must see each stream while it is still in use, and Artery
+     * abandons a stream only after three reconnections, which take at least 1.4 s.
+     */
     private static final Duration SWEEP_INTERVAL = Duration.ofSeconds(1);
 
     private final ArteryTransport transport;

@@ -24,7 +24,7 @@ public interface ClusterHealth {
     /**
      * A process that belongs to the Pekko cluster.
      *
-     * @param process changes with each start of the node
+     * @param process the id of the process (Pekko's uid), which changes with each start of the node
      * @param address the address of its actor system
      * @param state according to Pekko's failure detector alone
      * @param rank the position among all members by age: the oldest member has rank 0

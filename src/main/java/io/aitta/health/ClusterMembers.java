@@ -19,16 +19,19 @@ import org.apache.pekko.cluster.typed.Cluster;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * The members of the cluster, and those that this node cannot reach, according to the events received so far. The
- * cluster's own state may be newer or older. Pekko's public events do not say which node cannot reach a member, so this
- * class uses an internal event of Pekko, as Pekko's split brain resolver does. Not thread-safe.
+ * The members of the cluster, and those that this node cannot reach, according to the events received so far. The state
+ * that Pekko's {@code Cluster} itself returns may be newer or older. Pekko's public events do not say which node cannot
+ * reach a member, so this class uses an internal event of Pekko, as Pekko's split brain resolver does. Not thread-safe.
  */
 public final class ClusterMembers {
     private static final String NODE_ROLE = "node-";
     private static final String PORT_ROLE = "replication-port-";
 
     private final UniqueAddress self;
+
+    /** How many nodes monitor each member with Pekko's failure detector, at most. */
     private final int mostWatchers;
+
     private final Map<UniqueAddress, Member> members = new HashMap<>();
     private BrokenLinks<UniqueAddress> links = BrokenLinks.none();
 
@@ -37,7 +40,11 @@ public final class ClusterMembers {
         mostWatchers = system.settings().config().getInt("pekko.cluster.failure-detector.monitored-by-nr-of-members");
     }
 
-    /** @return whether the event has changed the members or their links; other kinds of events are ignored */
+    /**
+     * Applies a cluster event. Events that are about neither membership nor reachability are ignored.
+     *
+     * @return whether the members or the links between them may have changed
+     */
     public boolean take(ClusterEvent.ClusterDomainEvent event) {
         if (event instanceof ClusterEvent.ReachabilityChanged found) {
             var now = linksOf(found);

@@ -49,6 +49,10 @@ final class Evidence {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
+    /**
+     * Whether the heartbeats of the member's node come from this member's process, and not from another one with its
+     * id.
+     */
     private boolean isSender(Member member) {
         var peer = peers.get(member.node());
         return peer != null && peer.process() == member.process();
@@ -81,7 +85,9 @@ final class Evidence {
         return peer != null && peer.heartbeat().hearsYou();
     }
 
-    /** Whether another node is linked, and its replicas can run. */
+    /**
+     * Whether another node is {@linkplain #isLinked linked}, and has joined the cluster so that its replicas can run.
+     */
     boolean isRunning(NodeId node) {
         return isLinked(node) && peers.get(node).heartbeat().hasJoined();
     }
@@ -117,11 +123,13 @@ final class Evidence {
     }
 
     /**
-     * Whether this node was removed and must rejoin. A peer's claim alone is not enough, because the peer may be the
-     * one that was removed. The peer's side must also be the larger one, or this side must be a minority that has not
-     * removed the peer. A node that can reach a majority therefore never has to rejoin.
+     * The fault {@code REMOVED} if the other nodes have removed this node, which must then rejoin; otherwise empty.
      *
-     * @param distant the nodes that do not count for a majority
+     * <p>A peer's claim that this node is not a member is not enough, because the peer may be the one that was removed.
+     * In addition, either the peer reaches more nodes than this node, or wins a tie, or this node is in a minority that
+     * has not removed the peer. A node that can reach a majority therefore never has to rejoin.
+     *
+     * @param distant the nodes that do not count for a majority; see {@link HealthMonitor#setDistant}
      */
     Optional<Fault> removal(Set<NodeId> distant) {
         return peers.entrySet().stream()
@@ -139,7 +147,8 @@ final class Evidence {
         if (!excludes(node)
                 && 2 * Sets.difference(reachable, distant).size()
                         <= Sets.difference(members.keySet(), distant).size()) {
-            // This side cannot remove the peer, so the peer would never be told to rejoin.
+            // This node is in a minority, which cannot remove the peer. The peer would never be told to rejoin, so this
+            // node must.
             return true;
         }
         var other = heartbeat.reachable();
@@ -150,8 +159,9 @@ final class Evidence {
     }
 
     /**
-     * Attributes broken links to as few nodes as possible, so that the rest are fully connected. Nodes that no peer
-     * hears from are ignored: they may be dead, in which case their links say nothing about the network.
+     * Attributes broken links to as few nodes as possible, so that the remaining nodes are fully connected, and returns
+     * the fault {@code ISOLATED} for each blamed node. Nodes that no peer hears from are ignored: they may be dead, in
+     * which case their links say nothing about the network.
      *
      * @param justLost nodes whose heartbeats stopped so recently that Pekko would still report them as up if they had died
      */
@@ -177,7 +187,8 @@ final class Evidence {
                 || peer(node).filter(peer -> !peer.heartbeat().hasJoined()).isPresent());
         var builder = new BrokenLinks.Builder<NodeId>();
         reports.forEach((node, reached) -> {
-            // The peers' sets are subsets of all candidates, so their sizes show which of them lack no node.
+            // An optimization: a peer's reachable nodes are all among the candidates, so a peer that reports as many
+            // nodes as there are candidates has no broken link.
             if (running.contains(node) && (node.equals(self) || reached.size() < candidates)) {
                 running.stream().filter(other -> !reached.contains(other)).forEach(other -> builder.add(node, other)
                         .add(other, node));

@@ -16,13 +16,16 @@ public record Fault(Kind kind, String message) {
         CORRUPT,
         /** The node cannot reach other nodes that are running. */
         ISOLATED,
-        /** The other nodes have removed it from the Pekko cluster, and it has not rejoined yet. */
+        /** The other nodes have removed the node from the Pekko cluster, and it has not rejoined yet. */
         REMOVED,
-        /** It has a new data directory under a known id, and the cluster has not registered that yet. */
+        /**
+         * The node has a new data directory under a known node id, and the cluster has not registered the directory
+         * yet.
+         */
         REJOINING
     }
 
-    /** Whether requests that the node forwards may never arrive. */
+    /** Whether the fault is one of connectivity, so that requests that the node forwards may never arrive. */
     public boolean isOfNetwork() {
         return kind == Kind.ISOLATED || kind == Kind.REMOVED;
     }

@@ -29,8 +29,8 @@ import org.slf4j.LoggerFactory;
  * <p>Each node diagnoses its own faults and announces them in its heartbeats, so all nodes that hear it agree.
  *
  * <p>Finding broken links compares what every node says about every other, so its cost grows with the square of the
- * cluster's size, and when a node fails, all other nodes report that at once. Therefore a heartbeat or a lost connection
- * changes the state of its own node immediately, but the links are reviewed only at the next {@link #tick}.
+ * cluster's size, and when a node fails, all other nodes report that at once. Therefore a heartbeat or a lost
+ * connection changes the state of that one peer immediately, but the links are reviewed only at the next {@link #tick}.
  *
  * <p>Thread-safe. Readers never block. Listeners run on the thread that reported the change.
  */
@@ -44,9 +44,9 @@ public final class HealthMonitor implements ClusterHealth {
     private static final long SETTLE_NANOS = Duration.ofMillis(1_500).toNanos();
 
     /**
-     * A killed process closes its connections at once, but Pekko's failure detector takes about 3 s to notice. So for this
-     * long after a node's last heartbeat, Pekko's view is no evidence that it is running. With {@link #SETTLE_NANOS}, that
-     * leaves the detector 5 s.
+     * A killed process closes its connections at once, but Pekko's failure detector takes about 3 s to notice. So for
+     * this long after a node's last heartbeat, Pekko's view is no evidence that the node is running. Together with
+     * {@link #SETTLE_NANOS}, the detector has 5 s before a dead node would be reported as a network fault.
      */
     private static final long DETECTION_NANOS = Duration.ofMillis(3_500).toNanos();
 
@@ -56,9 +56,9 @@ public final class HealthMonitor implements ClusterHealth {
     /**
      * The state of the local disks. The functions must not block.
      *
-     * @param fault a disk that does not respond
+     * @param fault supplies the fault of a disk that does not respond; empty while all disks respond
      * @param fsyncMillis see {@link FsyncProbe#millis()}
-     * @param slowFsync a disk whose fsync is faster is never considered slow
+     * @param slowFsync the threshold for a slow disk: a disk whose fsync is faster is never considered slow
      */
     public record Disks(Supplier<Optional<Fault>> fault, IntSupplier fsyncMillis, Duration slowFsync) {}
 
@@ -76,20 +76,28 @@ public final class HealthMonitor implements ClusterHealth {
     private final LongSupplier nanos;
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<NodeId>> nodeListeners = new CopyOnWriteArrayList<>();
+
+    /** The nodes whose machines refused the last attempt to connect; see {@link #dialed}. */
     private final Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
 
     // Guarded by this.
     private final Map<NodeId, Peer> peers = new HashMap<>();
     private final Map<NodeId, Long> heardAt = new HashMap<>();
-    /** When the nodes were last heard that are not in {@link #peers} any more, for {@link #DETECTION_NANOS}. */
+    /**
+     * The nodes whose connections were lost recently, each with the monotonic time of its last heartbeat. An entry is
+     * removed {@link #DETECTION_NANOS} after that time.
+     */
     private final Map<NodeId, Long> justLost = new HashMap<>();
 
     private final Map<NodeId, Long> suspectedSince = new HashMap<>();
     private final Map<NodeId, Long> reconnectAt = new HashMap<>();
+
+    /** This node's fault as set by {@link #report}, such as corrupt data. */
     private Optional<Fault> reported = Optional.empty();
-    /** The result of the last review of the links. */
+
+    /** The network faults that the last {@link #review} found, and that had lasted for {@link #SETTLE_NANOS}. */
     private Map<NodeId, Fault> networkFaults = Map.of();
-    /** Whether a heartbeat has changed since the last review, or a timeout is running. */
+    /** Whether the next {@link #tick} must review the links: a heartbeat has changed, or a timeout is running. */
     private boolean isReviewDue = true;
 
     private volatile View view;
@@ -166,7 +174,10 @@ public final class HealthMonitor implements ClusterHealth {
         return view.verdicts().keySet();
     }
 
-    /** The preferred member for a node id, since several may share it. */
+    /**
+     * The cluster member with this node id. If several have it, for example after a quick restart, the process whose
+     * heartbeats arrive is preferred.
+     */
     public Optional<Member> memberOf(NodeId node) {
         return view.evidence().member(node);
     }
@@ -183,10 +194,10 @@ public final class HealthMonitor implements ClusterHealth {
      * Whether a process has evidently exited: its machine refuses connections to it, or another process has taken its
      * place.
      */
-    public boolean hasExited(NodeId node, long itsProcess) {
+    public boolean hasExited(NodeId node, long peerProcess) {
         return view.evidence()
                 .peer(node)
-                .map(peer -> peer.process() != itsProcess)
+                .map(peer -> peer.process() != peerProcess)
                 .orElseGet(() -> refusing.contains(node));
     }
 
@@ -208,12 +219,12 @@ public final class HealthMonitor implements ClusterHealth {
         review(List.copyOf(members));
     }
 
-    public synchronized void heard(NodeId node, long itsProcess, Heartbeat heartbeat) {
-        var peer = new Peer(itsProcess, heartbeat);
+    public synchronized void heard(NodeId node, long peerProcess, Heartbeat heartbeat) {
+        var peer = new Peer(peerProcess, heartbeat);
         heardAt.put(node, nanos.getAsLong());
         justLost.remove(node);
         var before = peers.put(node, peer);
-        if (before == null || before.process() != itsProcess || !heartbeat.hasSameStateAs(before.heartbeat())) {
+        if (before == null || before.process() != peerProcess || !heartbeat.hasSameStateAs(before.heartbeat())) {
             evaluate();
         } else if (!peer.equals(before)) {
             isReviewDue = true;
@@ -266,7 +277,7 @@ public final class HealthMonitor implements ClusterHealth {
 
     // ---- the evaluation -----------------------------------------------------------------------------------------
 
-    /** Updates the view, with the network faults that were found last. */
+    /** Updates the view without the costly search for network faults, which is left to the next {@link #tick}. */
     private void evaluate() {
         isReviewDue = true;
         update(view.members(), new Evidence(self, process, view.members(), peers), nanos.getAsLong());
@@ -305,7 +316,7 @@ public final class HealthMonitor implements ClusterHealth {
         }
     }
 
-    /** Returns whether any node has expired. */
+    /** Removes the expired entries of {@link #justLost}, and returns whether there were any. */
     private boolean expireJustLost(long now) {
         return justLost.values().removeIf(at -> now - at >= DETECTION_NANOS);
     }
@@ -342,8 +353,8 @@ public final class HealthMonitor implements ClusterHealth {
 
     /**
      * After a network partition, TCP waits up to two minutes before it retransmits, and Pekko has no timeout for that.
-     * So its connections are reopened when the replication connections work again, and repeatedly while only those
-     * work.
+     * So Pekko's connections to a node are reopened when the replication connections to it work again, and then
+     * repeatedly for as long as Pekko still finds the node unreachable.
      */
     private void reconnectWhereStuck(Evidence before, Evidence after, long now) {
         reconnectAt.keySet().retainAll(after.nodes());

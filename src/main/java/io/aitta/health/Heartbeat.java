@@ -25,12 +25,15 @@ public record Heartbeat(
         reachable = Set.copyOf(reachable);
     }
 
-    /** The heartbeat of a node whose replicas must not count. */
+    /** A copy with {@code hasJoined} false, so that the sender does not count as connected. Used for fenced nodes. */
     public Heartbeat withoutReplicas() {
         return new Heartbeat(hearsYou, false, excludesYou, reachable, fault, fsyncMillis);
     }
 
-    /** Whether both say the same about the sender and its link to the receiver. Its view of others may differ. */
+    /**
+     * Whether two heartbeats say the same about the sender and its link to the receiver. Their {@code reachable} and
+     * {@code fsyncMillis} may differ.
+     */
     boolean hasSameStateAs(Heartbeat other) {
         return hearsYou == other.hearsYou
                 && hasJoined == other.hasJoined

@@ -18,11 +18,13 @@
  *
  * <p><b>Unreachable is not down.</b> Votes do not depend on Pekko Cluster, so a node that was cut off votes as soon as
  * it is back. Pekko needs an unreachable member removed before others can join or leave, and before a singleton can
- * move. So the majority removes one when such a change waits, when its process has exited, or after two minutes
- * ({@code DowningRule}). A removed node that is still running keeps voting, and restarts to rejoin once its partitions
- * can spare it. A minority removes no members. It rejects writes and strong reads, and serves eventual reads.
+ * move. So the majority removes an unreachable member when such a change is waiting, when the member's process has
+ * exited, or after two minutes ({@code DowningRule}). A removed node that is still running keeps voting, and restarts
+ * to rejoin once its partitions can spare it. A minority removes no members. It rejects writes and strong reads, and
+ * serves eventual reads.
  *
  * <p>Two dependencies on Pekko Cluster remain. A node that starts must join before Cluster Sharding starts its
- * replicas. And the singleton runs on the oldest member, so an unhealthy node releases it by leaving and restarting.
+ * replicas. And the singleton runs on the oldest member, so an unhealthy node passes the singleton on by leaving and
+ * restarting.
  */
 package io.aitta.health;

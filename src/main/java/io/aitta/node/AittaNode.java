@@ -151,7 +151,7 @@ public final class AittaNode implements AutoCloseable {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted while waiting for the node to become ready", e);
         } catch (RuntimeException notReady) {
-            // In start().awaitReady(..), the caller gets no reference with which to close it.
+            // Stop the node here: a caller that chains start().awaitReady(..) has no reference with which to close it.
             stopAndWait();
             throw notReady;
         }
@@ -204,7 +204,7 @@ public final class AittaNode implements AutoCloseable {
         return settings.node().dataDir();
     }
 
-    /** The running instance. Each restart creates another one. */
+    /** The {@link Node} that is running now. Each restart creates a new one. */
     Node current() {
         return node;
     }

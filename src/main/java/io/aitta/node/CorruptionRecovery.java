@@ -33,9 +33,9 @@ import org.slf4j.LoggerFactory;
  *   repeatedly: ask the peers --safe--> suspend the replicas, ask again --safe--> save the {@link Rebuild}, restart
  * </pre>
  *
- * Only the second confirmation counts, because until then the replicas may vote ({@link RebuildCheck}). The first one
- * keeps them running while their groups need them. The node restarts only with a saved decision, and decides at most
- * once in {@link #MIN_INTERVAL}, so it cannot restart in a loop. Thread-safe.
+ * Only the second confirmation counts, because until then the replicas may vote ({@link RebuildCheck}). The first check
+ * avoids suspending the replicas while their groups still need them. The node restarts only with a saved decision, and
+ * decides at most once in {@link #MIN_INTERVAL}, so it cannot restart in a loop. Thread-safe.
  */
 final class CorruptionRecovery implements AutoCloseable {
     /**
@@ -49,12 +49,18 @@ final class CorruptionRecovery implements AutoCloseable {
 
     private final NodeId self;
     private final Path dataDir;
+
+    /** The previous rebuild of this data directory; empty if there was none. */
     private final Optional<Rebuild> last;
+
     private final LocalReplicas replicas;
     private final Placements placements;
     private final NodeAgentClient agents;
 
-    /** Null until the peers have confirmed. From then on, the replicas stay suspended. */
+    /**
+     * The decision to rebuild. Null until the peers have confirmed that it is safe; from then on, the replicas stay
+     * suspended.
+     */
     private Rebuild decided;
 
     private volatile boolean closed;
@@ -180,7 +186,7 @@ final class CorruptionRecovery implements AutoCloseable {
 
     private synchronized Optional<String> save() {
         if (closed) {
-            // The restarted node may already be voting.
+            // The node may have restarted, and its replicas may have voted again, so the decision is no longer safe.
             return Optional.of("it is stopping");
         }
         try {

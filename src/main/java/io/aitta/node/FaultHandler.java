@@ -18,7 +18,7 @@ import java.util.function.Consumer;
 final class FaultHandler {
     static final Duration TICK = Duration.ofMillis(250);
 
-    /** Leaves time to transfer the primaries first. */
+    /** How long a removed node waits before it restarts to rejoin, which leaves time to transfer its primaries. */
     private static final Duration REJOIN_AFTER = Duration.ofSeconds(1);
 
     /**
@@ -27,14 +27,21 @@ final class FaultHandler {
      */
     private static final Duration REJOIN_AT_LATEST = Duration.ofSeconds(60);
 
-    /** A node that is removed while still joining is not notified. The only symptom is that no member is reachable. */
+    /**
+     * How long a joining node may be {@linkplain #isStranded stranded} before it restarts. Pekko does not notify a node
+     * that is removed while it is still joining; the only symptom is that no member is reachable.
+     */
     private static final Duration STRANDED_AFTER = Duration.ofSeconds(30);
 
+    /**
+     * How long the orchestrator's node must be unhealthy, or outside the voter zones, before it resigns: it restarts,
+     * so that the orchestrator moves to another node.
+     */
     private static final Duration RESIGN_AFTER = Duration.ofSeconds(3);
 
     /**
-     * Longer for a hung disk: the node cannot come back up until the disk responds, and the orchestrator rarely needs
-     * it.
+     * Replaces {@link #RESIGN_AFTER} for a hung disk. It is longer because the node cannot come back up until the disk
+     * responds, and the orchestrator rarely needs the local disk.
      */
     private static final Duration RESIGN_AFTER_HANG = Duration.ofSeconds(30);
 
@@ -57,11 +64,14 @@ final class FaultHandler {
     private final Actions actions;
     private Optional<Fault.Kind> kind = Optional.empty();
 
-    /** Measured in ticks, to exclude process pauses. */
+    /** How long the current kind of fault has lasted. All durations here count ticks, to exclude process pauses. */
     private Duration lasted = Duration.ZERO;
 
     private Duration stranded = Duration.ZERO;
+
+    /** How long this node has run the orchestrator outside the voter zones while it could have resigned. */
     private Duration misplaced = Duration.ZERO;
+
     private boolean isRestarting;
 
     FaultHandler(NodeId self, ClusterHealth health, Actions actions) {

@@ -37,13 +37,14 @@ import org.slf4j.LoggerFactory;
  *   look for other nodes with data --none--> restart --> write the {@link ForcedTopology} --> discard _meta, write cluster.bin
  * </pre>
  *
- * Writing the topology is the decision: after a crash, the next start completes the rest, with or without the option.
- * The orchestrator then fills the empty {@code _meta}, and recovers the partitions as for {@code aitta partition recover}.
- * The new cluster has another id, which fences the nodes of the old one. A failover to another region ends in the same
- * way: each of its survivors starts with a forced topology, and completes the rest here.
+ * Writing the topology is the decision: after a crash, the next start completes the remaining steps, with or without
+ * the option. The orchestrator then fills the empty {@code _meta}, and recovers the partitions as for
+ * {@code aitta partition recover}. The new cluster has another id, which fences the nodes of the old one. A failover to
+ * another region ends in the same way: each of its survivors starts with a forced topology, and this class completes
+ * the remaining steps.
  *
- * <p>The option acts once. After that, after a rejection, and on an empty directory, a marker file disables it until the node has been started
- * without it.
+ * <p>The option acts only once. A marker file is written when the option has acted, was rejected, or found an empty
+ * directory. The marker disables the option until the node has been started once without it.
  */
 final class ForcedRecovery {
     private static final Logger LOG = LoggerFactory.getLogger(ForcedRecovery.class);
@@ -86,7 +87,8 @@ final class ForcedRecovery {
      * Completes an interrupted recovery, and maintains the marker. Call it at each start, before the node reads its cluster.
      *
      * @return whether a new cluster is to be forced
-     * @throws ResourceUnavailableException if it is, but the directory cannot be used for that
+     * @throws ResourceUnavailableException if a new cluster is to be forced, but this data directory cannot be used for
+     *     one
      */
     boolean isDue(NodeStorage storage) {
         file.installSuccessor();
@@ -115,7 +117,10 @@ final class ForcedRecovery {
         return false;
     }
 
-    /** Call it if the option is rejected. Otherwise automatic restarts would retry it until the other nodes happen to be down. */
+    /**
+     * Writes the marker that disables the option. Call it when the option is rejected because another node has data.
+     * Otherwise automatic restarts would retry the option until the other nodes happen to be down.
+     */
     void disable() {
         write(marker, "");
     }
@@ -139,7 +144,7 @@ final class ForcedRecovery {
     /**
      * Forces the new cluster. No replica may be running.
      *
-     * @param contacts the cluster endpoints at which former nodes may be told of it
+     * @param contacts the cluster endpoints at which nodes of the former cluster may be told that it was replaced
      */
     void force(NodeStorage storage, Set<String> contacts) {
         var cached = file.cachedTopology();
@@ -162,7 +167,10 @@ final class ForcedRecovery {
         complete(forced.topology(), storage);
     }
 
-    /** Only a partition that was created with its table has a log from the first entry on. */
+    /**
+     * The slots with which a partition's log begins; empty for {@code _meta} and for unknown tables. They matter only
+     * for a partition that was created with its table, because the child of a split has no log from the first entry on.
+     */
     private static Optional<SlotRange> initialSlotsOf(PartitionId id, Topology topology) {
         if (id.equals(PartitionId.META) || topology.partition(id.sibling(0)).isEmpty()) {
             return Optional.empty();
@@ -173,10 +181,10 @@ final class ForcedRecovery {
         return Optional.of(id.partition() < roots ? SlotRange.evenPart(id.partition(), roots) : SlotRange.ALL);
     }
 
-    /** Each step can be repeated. */
+    /** Moves the data directory to the cluster of the forced topology. Each step is safe to repeat after a crash. */
     private void complete(Topology forced, NodeStorage storage) {
         storage.stoppedReplicas().drop(PartitionId.META);
-        // It would keep the new _meta from bootstrapping.
+        // The record of an earlier rebuild would keep the new _meta from bootstrapping.
         delete(Rebuild.lastFileIn(directory.path()));
         write(marker, "");
         file.replaceCluster(KnownCluster.of(forced));

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * request needs to fail. {@link #close} then releases the resources.
  *
  * <p>Any thread may call {@link #leave}, {@link #expect}, {@link #shutDown}, {@link #isStopping} and {@link #awaitEnd}.
- * The rest is for the thread that starts the node.
+ * The other methods are for the thread that starts the node.
  */
 final class Lifecycle implements AutoCloseable {
     /** Why the node has stopped. */
@@ -47,7 +47,7 @@ final class Lifecycle implements AutoCloseable {
         record Rejected(String message) implements End {}
     }
 
-    /** A node never returns to an earlier one of these. */
+    /** The states of a node, in order. A node never returns to an earlier state. */
     private sealed interface State {
         record Running() implements State {}
 
@@ -68,12 +68,13 @@ final class Lifecycle implements AutoCloseable {
     /** Null until {@link #started}. */
     private ActorSystem<Void> system;
 
-    /** The node ends when this system has terminated. */
+    /** Registers the node's actor system. {@link #awaitEnd} returns when that system has terminated. */
     void started(ActorSystem<Void> system) {
         this.system = system;
         system.getWhenTerminated().thenRun(() -> end.complete(exitReason()));
     }
 
+    /** Registers a resource for {@link #close} to close, and returns it. */
     <T extends AutoCloseable> T opened(T resource) {
         opened.add(resource);
         return resource;

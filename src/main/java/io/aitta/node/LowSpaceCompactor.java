@@ -7,9 +7,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Frees the disk space of deleted data while a disk is nearly full. The databases do this by themselves only after
- * further writes, and a nearly full disk gets hardly any. Corrupt data that was set aside is deleted earlier, so
- * that a rebuild does not fill the disk up to its reserve, where all partitions of the node would reject writes.
+ * Frees the disk space of deleted data while a disk is nearly full. The store and the journal do this by themselves
+ * only after further writes, and a nearly full disk gets hardly any. Corrupt data that was set aside is deleted
+ * earlier, when the free space falls below twice the reserve, so that a rebuild does not fill the disk up to its
+ * reserve, where all partitions of the node would reject writes.
  */
 final class LowSpaceCompactor {
     private static final Logger LOG = LoggerFactory.getLogger(LowSpaceCompactor.class);
@@ -56,7 +57,7 @@ final class LowSpaceCompactor {
         try {
             storage.deleteSetAside();
             if (compacts) {
-                // The store begins with a flush, which fails if there is too little space.
+                // Compact the journal first: the store's compaction begins with a flush, which needs free space.
                 storage.journal().compact();
                 storage.store().compact();
             }

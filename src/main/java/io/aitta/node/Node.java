@@ -200,7 +200,7 @@ final class Node implements AutoCloseable {
     private static final String SOURCE_HOST = "pekko.remote.artery.advanced.tcp.outbound-client-hostname";
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
 
-    /** Between the steps of the restart for a failover. */
+    /** The delay before each step of the restart after a failover, which lets the node's pending messages go out. */
     private static final Duration FAILOVER_PAUSE = Duration.ofSeconds(1);
 
     private final Settings settings;
@@ -212,18 +212,24 @@ final class Node implements AutoCloseable {
     private ActorSystem<Void> system;
     private volatile String joinProblem = "it is starting";
 
-    /** From when the node is told to wait with its new data directory, until it is ready. */
+    /**
+     * True from when the orchestrator tells this node to wait, because it has a new data directory under a known id,
+     * until the node is ready.
+     */
     private volatile boolean isRejoining;
 
     private final LocalReplicas replicas = new LocalReplicas();
     /** Completed late in the startup. Replicas and the admin API are started before, and chain their calls to it. */
     private final CompletableFuture<OrchestratorClient> orchestrator = new CompletableFuture<>();
 
-    // As of the start.
+    // What the storage contained when the node started; see NodeStorage.hasData and markOrphanedBinlogs.
     private boolean hadData;
     private boolean hasOrphanedBinlogs;
 
-    /** The end of its log that a continuous backup has last reported to this node, in Unix milliseconds; 0 if none. */
+    /**
+     * The time up to which a continuous backup can restore, as it last reported to this node, in Unix milliseconds; 0
+     * if none has reported.
+     */
     private final AtomicLong continuousBackupMillis = new AtomicLong();
 
     private HealthMonitor monitor;
@@ -355,7 +361,10 @@ final class Node implements AutoCloseable {
         return new ClusterParts(clusterFile, peers, clusterPort, addresses, probe);
     }
 
-    /** Runs early, so that the rest of the startup counts as time in which no cluster has called this node. */
+    /**
+     * Starts to track whether an existing cluster expects this node ({@link IncomingCalls}). A new node must listen for
+     * a while before it may bootstrap a cluster, so this runs early, and the remaining startup counts toward that time.
+     */
     private void listenForCalls(
             ClusterFile file, PeerConnections peers, RememberedAddresses addresses, PortProbe probe) {
         incomingCalls = new IncomingCalls(
@@ -500,7 +509,10 @@ final class Node implements AutoCloseable {
         return new ReplicaServices(host, admission, gauges);
     }
 
-    /** The free space above the reserve, and the space that the binlogs would give up for more replicas. */
+    /**
+     * The disk space available for further replicas, in bytes: the free space above the reserve, plus the binlog
+     * history that would be deleted to make space.
+     */
     private long bytesForReplicas(DiskMonitor disk, NodeStorage storage) {
         long free = disk.bytesAboveReserve();
         boolean sharesDisk = storage.journal().binlogs().isOnLocalDisk()
@@ -647,7 +659,10 @@ final class Node implements AutoCloseable {
                 .scheduleWithFixedDelay(StartupLog.TICK, StartupLog.TICK, startupLog::tick, system.executionContext());
     }
 
-    /** Otherwise a rollout could complete while the topology still has the previous release of its last node. */
+    /**
+     * Keeps the node unready until the topology shows the release that it runs. Otherwise a rolling upgrade could
+     * complete while the topology still has the previous release for the last node.
+     */
     private Optional<String> releaseProblem() {
         return view.current()
                 .node(self)
@@ -667,7 +682,10 @@ final class Node implements AutoCloseable {
         return agent;
     }
 
-    /** A member cannot leave while others are unreachable, and would wait for several timeouts. So it downs itself first. */
+    /**
+     * Restarts the node into the cluster that a failover has created. A member cannot leave gracefully while other
+     * members are unreachable, and would wait for several timeouts, so the node marks itself as down first.
+     */
     private void restartForFailover() {
         lifecycle.expect(new End.Restart("a failover has replaced its cluster"));
         var cluster = Cluster.get(system);
@@ -788,7 +806,11 @@ final class Node implements AutoCloseable {
         lifecycle.leave(rejoins ? new End.Removed() : new End.Rejected(message));
     }
 
-    /** Until the cluster has accepted this data directory, the former one may return, and need its binlogs. */
+    /**
+     * Restarts the node to drop the binlogs that a former data directory has left in the journal, once the cluster has
+     * accepted the new directory. Until then, the former directory may return and need them. If the new directory would
+     * bootstrap a cluster, the node stops instead, because the old volume may just not be mounted.
+     */
     private void dropOrphanedBinlogsIfRegistered() {
         if (!hasOrphanedBinlogs || lifecycle.isStopping()) {
             return;
@@ -818,7 +840,10 @@ final class Node implements AutoCloseable {
                 () -> monitor.withdraw(Fault.Kind.REJOINING));
     }
 
-    /** Keeps a rolling restart from stopping the next node while partitions lack the voter that this one has lost. */
+    /**
+     * The readiness problem of a node that has rejoined with an empty disk and still lacks a replica. It keeps a
+     * rolling restart from stopping the next node while a partition is short of a voter.
+     */
     private Optional<String> missingReplica() {
         var awaited = isRejoining ? RejoinRules.awaitedReplica(view.current(), self) : Optional.<PartitionId>empty();
         return awaited.map(partition -> "the node has rejoined, and waits for its replica of " + partition);
@@ -854,7 +879,10 @@ final class Node implements AutoCloseable {
                         system.executionContext());
     }
 
-    /** Not during moves, which would have to wait for the next orchestrator. */
+    /**
+     * Whether an orchestrator on this node should move to a node in the voter zones. Never while replicas are being
+     * moved, because those moves would have to wait for the next orchestrator.
+     */
     private boolean shouldOrchestratorLeave() {
         var topology = view.current();
         return topology.moves().inProgress().isEmpty()
@@ -1002,7 +1030,8 @@ final class Node implements AutoCloseable {
                         node.weight())
                 .withRedisEndpoint(ports.redis() == 0 ? "" : HostPort.of(node.host(), ports.redis()))
                 .withSentinelEndpoint(sentinelEndpoint().orElse(""));
-        // With an external listener for Redis, the usual Sentinel port gives the internal addresses.
+        // If Redis has an external listener, the ordinary Sentinel port hands out internal addresses, so external
+        // clients get only Sentinel's external listener, if there is one.
         int sentinel = ports.redis() != 0 && settings.redis().externalListener().isPresent()
                 ? settings.sentinel().externalListener().orElse(0)
                 : ports.sentinel().orElse(0);

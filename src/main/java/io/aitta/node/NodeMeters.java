@@ -306,7 +306,10 @@ final class NodeMeters {
         }
     }
 
-    /** @param reportedMillis the newest report that this node has got, which the topology has only now and then */
+    /**
+     * @param reportedMillis the restorable time in the newest report that this node has received from the backup, in
+     *     Unix milliseconds. It may be newer than the time in the topology, which is updated only now and then
+     */
     void ofContinuousBackup(TopologyView view, LongSupplier reportedMillis) {
         gauge(
                 "aitta.backup.continuous.timestamp.seconds",
@@ -337,7 +340,7 @@ final class NodeMeters {
     }
 
     private <T> void gauge(String name, String description, T of, ToDoubleFunction<T> value, String... tags) {
-        // Without a strong reference, the value could be garbage-collected.
+        // Micrometer holds the measured object weakly by default, so it could be garbage-collected.
         Gauge.builder(name, of, value)
                 .description(description)
                 .tags(tags)

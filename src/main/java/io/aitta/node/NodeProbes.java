@@ -21,10 +21,11 @@ final class NodeProbes {
     /**
      * The state of a running node. The functions are cheap, and none blocks.
      *
-     * @param joinProblem empty: the node is in its cluster
+     * @param joinProblem why the node has not joined its cluster yet; empty if it has
      * @param isRegistered whether the topology knows this node by its data directory
      * @param held the partitions of which this node has a replica
-     * @param replica returns empty while the binlog is being replayed, or after it failed
+     * @param replica returns the status of this node's replica of a partition; empty while its binlog is being
+     *     replayed, or after the replica has failed
      * @param fault this node's fault according to the health monitor
      * @param journalTrouble why the journal fails writes
      * @param diskTrouble why the store's disk fails or has too little free space; empty if all is well
@@ -50,10 +51,10 @@ final class NodeProbes {
 
     private final Supplier<State> state;
     private final HealthSettings settings;
-    /** Never reset, so that later problems do not fail the startup probe. */
+    /** Whether the startup probe has succeeded. Never reset, so that later problems do not fail that probe. */
     private volatile boolean started;
 
-    /** When each replica begins to count for readiness. */
+    /** For each replica, the monotonic time from which it affects readiness; see {@link #START_GRACE_NANOS}. */
     private final Map<PartitionId, Long> countsFromNanos = new ConcurrentHashMap<>();
 
     private volatile boolean wasReady;

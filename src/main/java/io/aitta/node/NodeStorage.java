@@ -45,9 +45,13 @@ import org.slf4j.LoggerFactory;
 final class NodeStorage implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeStorage.class);
 
-    /** Files are set aside in a subdirectory, because their directory may be a mount point, which cannot be renamed. */
+    /** The marker file that records that the journal has binlogs of a former data directory. */
     private static final String ORPHANED = "orphaned-binlogs";
 
+    /**
+     * Files are set aside in a subdirectory with this prefix. Their own directory may be a mount point, which cannot be
+     * renamed.
+     */
     private static final String SET_ASIDE_PREFIX = "discarded-";
 
     private final Settings settings;
@@ -119,8 +123,9 @@ final class NodeStorage implements AutoCloseable {
     }
 
     /**
-     * Whether the journal has outlived a former data directory of this node, in PostgreSQL or on a disk of its own. A
-     * directory starts no replica before it has stored its cluster.
+     * Whether the journal has binlogs of a former data directory of this node. That happens if the directory is lost,
+     * and the journal is in PostgreSQL or on a disk of its own. A directory starts no replica before it has stored its
+     * cluster, so any binlogs that a directory without a cluster finds are not its own.
      */
     private boolean hasOrphanedBinlogs() {
         boolean isNew = new ClusterFile(dataDir).knownCluster().isEmpty()
@@ -130,8 +135,9 @@ final class NodeStorage implements AutoCloseable {
     }
 
     /**
-     * Returns {@link #hasOrphanedBinlogs}, and makes that durable: a node stores its cluster before it may drop them. Call it at
-     * each start, before any replica runs.
+     * Returns {@link #hasOrphanedBinlogs}, and records the result in a marker file. The marker is needed because the
+     * node stores its cluster before it may drop the binlogs, and then no longer looks new. Call this at each start,
+     * before any replica runs.
      */
     boolean markOrphanedBinlogs() {
         boolean areOrphaned = hasOrphanedBinlogs();
@@ -227,8 +233,9 @@ final class NodeStorage implements AutoCloseable {
     // ---- setting aside ------------------------------------------------------------------------------------------
 
     /**
-     * Makes the directory of a removed node that of a new node with the same id; {@link #open} then sets its data aside.
-     * The identity changes last, so after a crash the cluster rejects the node again, and this is repeated.
+     * Resets the data directory of a removed node, so that it joins as a new node with the same id. The next
+     * {@link #open} sets the old data aside. The directory's incarnation changes last, so after a crash the cluster
+     * rejects the node again, and the reset is repeated.
      */
     static void reset(DataDirectory directory) {
         try {

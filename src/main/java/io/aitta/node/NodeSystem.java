@@ -44,7 +44,10 @@ final class NodeSystem {
         }
     }
 
-    /** The address on which the two ports for other nodes listen. Pekko's setting overrides it, for these two only. */
+    /**
+     * The address on which the cluster port and the replication port listen: Pekko's {@code bind.hostname} if it is
+     * set, otherwise the node's bind address.
+     */
     static String bindHost(Config config, NodeSettings node) {
         String ofPekko = config.getString(BIND_HOST);
         return ofPekko.isEmpty() ? node.bind() : ofPekko;

@@ -34,12 +34,12 @@ record Rebuild(Instant decidedAt, Map<PartitionId, Term> terms) {
         terms = Map.copyOf(terms);
     }
 
-    /** The decision whose files have not all been set aside yet. */
+    /** The pending rebuild, for which the old store and journal have not been completely set aside yet. */
     static Optional<Rebuild> pendingIn(Path dataDir) {
         return read(dataDir.resolve(PENDING));
     }
 
-    /** The last decision whose files have been set aside. */
+    /** The last rebuild for which the old store and journal have been set aside. */
     static Optional<Rebuild> lastIn(Path dataDir) {
         return read(lastFileIn(dataDir));
     }
@@ -55,7 +55,7 @@ record Rebuild(Instant decidedAt, Map<PartitionId, Term> terms) {
         DurableFile.replace(dataDir.resolve(PENDING), (checksum(text.toString()) + "\n" + text).getBytes(UTF_8));
     }
 
-    /** Records that the files of the pending decision have been set aside. */
+    /** Records that the old store and journal have been set aside, so that the rebuild is no longer pending. */
     static void markApplied(Path dataDir) throws IOException {
         DurableFile.rename(dataDir.resolve(PENDING), dataDir.resolve(APPLIED));
     }

@@ -23,7 +23,7 @@ import java.util.TreeMap;
  * follow:
  *
  * <ul>
- *   <li>No data is lost. A serving primary has every committed entry, and none of a later term exists.
+ *   <li>No data is lost. A serving primary has every committed entry, and no entry of a later term exists.
  *   <li>No forgotten vote matters. A candidate enters its term before it requests votes, so this node has not voted in
  *       a later term. Its new replica ignores earlier terms, and does not vote before it has a snapshot.
  * </ul>
@@ -36,7 +36,7 @@ final class RebuildCheck {
     /** @param terms the current term of each partition */
     record Safe(Map<PartitionId, Term> terms) implements Verdict {}
 
-    /** @param reason what is missing, and what an operator can do */
+    /** @param reason why the node must keep its data, and what an operator can do */
     record Unsafe(String reason) implements Verdict {}
 
     private final NodeId self;

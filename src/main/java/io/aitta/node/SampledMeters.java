@@ -32,7 +32,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Metrics that are expensive to read. {@link #sample} reads them from time to time, and Prometheus gets the last
- * values. Only some partitions have labels of their own. The others share one, with the worst value among them.
+ * values. Only some partitions have labels of their own. The other partitions share the label "(other)", which has the
+ * worst value among them.
  */
 final class SampledMeters {
     private static final Logger LOG = LoggerFactory.getLogger(SampledMeters.class);
@@ -60,7 +61,10 @@ final class SampledMeters {
     private volatile StoreStatistics store = StoreStatistics.NONE;
     private volatile NodeStatus holdings = NodeStatus.getDefaultInstance();
     private volatile long journalBytes;
-    /** {@link LocalReplicas#changes} at the last sample in which no replica lagged; -1 if one did. */
+    /**
+     * The value of {@link LocalReplicas#changes} at the last sample, or -1 if a replica lagged then. While the value
+     * stays the same, the replicas need not be sampled again.
+     */
     private volatile long settledChanges = -1;
 
     /** @param mostPartitions the maximum number of partitions with labels of their own */
@@ -149,7 +153,7 @@ final class SampledMeters {
                 sample -> sample.store.compactionWriteBytes());
     }
 
-    /** These are cheap, so they are read at each scrape. */
+    /** Registers the metrics of reads from disk. They are cheap, so they are read at each scrape instead of sampled. */
     private void ofColdReads() {
         var cold = sources.replicas.coldReads();
         gauge(
@@ -195,7 +199,10 @@ final class SampledMeters {
         sampleReplicas();
     }
 
-    /** Sends a message to every primary, so it is skipped while the replicas are idle. */
+    /**
+     * Samples the metrics of partitions. That costs a message to every local primary, so it is skipped while the
+     * replicas are idle.
+     */
     private void sampleReplicas() {
         long changes = sources.replicas.changes();
         boolean isExpiryLate = sources.replicas.all().stream().anyMatch(replica -> replica.expiryLagMillis() > 0);
@@ -218,8 +225,8 @@ final class SampledMeters {
     }
 
     /**
-     * Returns the partitions with labels: the first by name, so they stay the same while the node holds the same
-     * partitions.
+     * Returns the partitions that get labels of their own. They are the first by name, so the choice stays the same
+     * while the node holds the same partitions.
      */
     private Set<PartitionId> labelled() {
         return new HashSet<>(sources.replicas.all().stream()
@@ -246,7 +253,7 @@ final class SampledMeters {
         put(expiryLag, worst);
     }
 
-    /** Returns the largest lag, in seconds. */
+    /** Updates the gauge of the learners' lag, and returns the largest lag, in seconds. */
     private double putLearnerLag(Set<PartitionId> labelled) {
         var worst = new HashMap<Tags, Double>();
         for (LocalReplica replica : sources.replicas.all()) {
@@ -258,7 +265,7 @@ final class SampledMeters {
         return worst.values().stream().reduce(0.0, Math::max);
     }
 
-    /** Returns the largest lag. */
+    /** Updates the gauge of the replication lag, and returns the largest lag, in log entries. */
     private long putLag(Set<PartitionId> labelled, List<PartitionReport> reports) {
         var worst = new HashMap<Tags, Long>();
         for (PartitionReport report : reports) {

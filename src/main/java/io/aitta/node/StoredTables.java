@@ -66,7 +66,10 @@ public final class StoredTables implements AutoCloseable {
         return new StoredTables(reading(() -> RocksStore.open(storeDir, MEMORY_BYTES, MEMORY_BYTES)), known);
     }
 
-    /** Takes the partitions from the store, because it may lack a split that the topology has. */
+    /**
+     * Adds a table, if the store has all of its slots. The partitions are taken from the store, which may not have
+     * applied a split that the topology already shows.
+     */
     private void add(TableInfo table) {
         Map<Integer, SlotRange> slots = new TreeMap<>();
         long millis = 0;
@@ -102,7 +105,7 @@ public final class StoredTables implements AutoCloseable {
         return users;
     }
 
-    /** The other user tables. */
+    /** The names of the user tables that cannot be read, because the store lacks some of their slots. */
     public List<String> incomplete() {
         return List.copyOf(incomplete);
     }
@@ -135,7 +138,10 @@ public final class StoredTables implements AutoCloseable {
             this.after = request.getCursor().isEmpty() ? null : request.getCursor();
         }
 
-        /** The begin, then any number of events, then the end. */
+        /**
+         * Returns the next record: first a {@code begin}, then any number of {@code events}, and finally an
+         * {@code end}.
+         */
         public BackupRecord next() {
             var record = BackupRecord.newBuilder();
             if (!hasBegun) {

@@ -232,7 +232,8 @@ final class TopologyPlacements implements Placements {
         return !isMeta(partition)
                 && now.epoch().value() >= partition.tableEpoch()
                 && now.epoch().value() > 0
-                // A split may be applied here before its topology arrives, so only a missing table counts.
+                // A replica may apply a split before this node's topology shows the child. So a partition is gone only
+                // if its whole table is.
                 && siblingsIn(now, partition).isEmpty();
     }
 }

@@ -2,11 +2,11 @@
  * Assembles a node from all other packages, and handles its lifecycle: startup, probes, faults, recovery, shutdown.
  * Start at {@link io.aitta.node.AittaNode}, the public entry point; {@code Node.start()} lists the startup steps.
  *
- * <p>Store and journal report all other checksum errors to {@code Corruption}, and there is one recovery. When all
- * other voters confirm that they are intact and in their primary's term, {@code CorruptionRecovery} silences the node's
- * replicas, has this confirmed again, saves the terms ({@code Rebuild}) and restarts the node. {@code NodeStorage} sets
- * the files aside. The replicas then begin without data or votes, as new ones do, and never bootstrap their groups
- * again.
+ * <p>The store and the journal report corrupt data to {@code Corruption}, and there is a single way to recover. When
+ * all other voters confirm that they are intact and in their primary's term, {@code CorruptionRecovery} suspends the
+ * node's replicas, asks the voters to confirm again, saves the terms ({@code Rebuild}) and restarts the node.
+ * {@code NodeStorage} sets the files aside. The replicas then begin without data or votes, as new ones do, and never
+ * bootstrap their groups again.
  *
  * <h2>Where things are decided</h2>
  *

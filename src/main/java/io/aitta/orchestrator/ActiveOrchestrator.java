@@ -43,22 +43,29 @@ final class ActiveOrchestrator extends Phase {
     private final ChangeWriter writer;
     private final ReconcilerLoop reconciler;
     private final RecentRequests recent;
-    private final ReplicaRemovalBarrier former;
+    private final ReplicaRemovalBarrier removalBarrier;
     private final AutoCloseable subscription;
-    // Limited by the number of nodes in the Pekko cluster.
+    // The hellos of nodes that wait to be registered. Limited by the number of nodes in the Pekko cluster.
     private final Map<NodeId, Hello> registrations = new LinkedHashMap<>();
-    // From the hellos of registered nodes.
+    // The topology epoch that each registered node has on its disk, according to its last hello.
     private final Map<NodeId, Long> storedEpochs = new HashMap<>();
-    // At most one for each partition: reports of unknown partitions are ignored.
+    // The reports of new primaries that wait to be written: at most one for each partition, and none for unknown
+    // partitions.
     private final Map<PartitionId, PrimaryReport> reports = new LinkedHashMap<>();
+
+    /** Whether the {@link #reportWindow} has passed, so that the collected reports are due to be written. */
     private boolean windowPassed;
+
     // The commands that the reconciler wants to write; null if there are none.
     private List<TopologyCommand> reconciled;
     // The change that is being written; null if there is none.
     private Work work;
+
+    /** Whether the sender of the admin command in {@link #work} already got a response, because its deadline came. */
     private boolean hasResponded;
-    // Whether an epoch was written since this orchestrator started. After that, an unfinished write of an earlier
-    // orchestrator can no longer succeed.
+
+    // Whether a topology epoch was written since this orchestrator started. After that, an unfinished write of an
+    // earlier orchestrator can no longer succeed.
     private boolean hasWritten;
 
     private sealed interface Work {
@@ -77,7 +84,7 @@ final class ActiveOrchestrator extends Phase {
         topology = loaded;
         this.recent = recent;
         writer = new ChangeWriter(shared);
-        former = new ReplicaRemovalBarrier(shared);
+        removalBarrier = new ReplicaRemovalBarrier(shared);
         shared.outlet.accept(topology);
         reconciler = new ReconcilerLoop(shared, topology, commands -> reconciled = commands);
         var self = getContext().getSelf();
@@ -94,7 +101,7 @@ final class ActiveOrchestrator extends Phase {
         on(builder, OrchestratorMessage.WriteFinished.class, done -> onResult(writer.onWritten(done.written())));
         on(builder, OrchestratorMessage.ResolveFinished.class, done -> onResult(writer.onResolved(done.resolved())));
         on(builder, OrchestratorMessage.RetryNow.class, retry -> onRetry());
-        on(builder, OrchestratorMessage.FormerReplicaGone.class, former::onGone);
+        on(builder, OrchestratorMessage.FormerReplicaGone.class, removalBarrier::onGone);
         on(builder, OrchestratorMessage.AskStatus.class, ask -> ask.replyTo().tell(reconciler.status()));
         on(builder, OrchestratorMessage.NodesChanged.class, changed -> reconciler.onNews());
         on(builder, OrchestratorMessage.ReconcileNow.class, now -> reconciler.onDue());
@@ -165,7 +172,8 @@ final class ActiveOrchestrator extends Phase {
         }
         registrations.put(hello.node().id(), hello);
         if (decision instanceof Decision.Changed && !isRegistered(hello)) {
-            // The write does not complete while _meta has no majority, and the node must be able to say so.
+            // The registration cannot be written while _meta has no majority. Respond now, so that the node can report
+            // why it is waiting.
             respond(hello);
         }
     }
@@ -214,7 +222,7 @@ final class ActiveOrchestrator extends Phase {
         }
     }
 
-    /** How long reports of primaries are collected for one epoch: longer in a large cluster. */
+    /** How long reports of primaries are collected for one topology epoch: longer in a large cluster. */
     private Duration reportWindow() {
         var toPublish = Duration.ofNanos(EpochPacing.intervalNanos(topology));
         return Collections.max(List.of(shared.settings.reportWindow(), toPublish));
@@ -234,7 +242,10 @@ final class ActiveOrchestrator extends Phase {
         return this;
     }
 
-    /** Null if there is none. */
+    /**
+     * Removes and returns the most urgent work: registrations, then reports of primaries, then the reconciler's
+     * commands, then admin commands. Null if there is no work.
+     */
     private Work takeWork() {
         if (!registrations.isEmpty()) {
             NodeId first = registrations.keySet().iterator().next();
@@ -252,7 +263,7 @@ final class ActiveOrchestrator extends Phase {
             return new Work.Reconcile(commands);
         }
         Waiting waiting = shared.queue.poll();
-        while (waiting != null && former.delays(waiting, topology)) {
+        while (waiting != null && removalBarrier.delays(waiting, topology)) {
             waiting = shared.queue.poll();
         }
         return waiting == null ? null : new Work.Admin(waiting);
@@ -278,7 +289,8 @@ final class ActiveOrchestrator extends Phase {
 
     private void write(Work begun, Decision.Changed changed) {
         if (!Release.CURRENT.supports(topology.clusterVersion())) {
-            // This node is stopping (TopologyView.whenUnsupported). Senders repeat their requests for its successor.
+            // This node is stopping (TopologyView.whenUnsupported). Senders repeat their requests to the next
+            // orchestrator.
             return;
         }
         int bytes = TopologyCodec.encode(changed.next()).length;
@@ -292,7 +304,7 @@ final class ActiveOrchestrator extends Phase {
             } else if (begun instanceof Work.Reconcile) {
                 reconciler.written(false);
             }
-            // Nodes repeat their registrations and reports.
+            // Registrations and reports of primaries need no response: the nodes repeat them.
             return;
         }
         String changeId = begun instanceof Work.Admin admin
@@ -346,17 +358,17 @@ final class ActiveOrchestrator extends Phase {
                 var history = committed.change().getHistory();
                 history.getChangesList().forEach(change -> log().info("Epoch {}: {}", history.getEpoch(), change));
             }
-            takeOver(committed.now(), committed.since());
+            adoptTopology(committed.now(), committed.since());
             if (!hadResponded) {
                 finish(settled, true);
             }
         } else if (result instanceof Resolved.Superseded lost) {
-            takeOver(lost.now(), lost.since());
+            adoptTopology(lost.now(), lost.since());
             if (!hadResponded) {
                 begin(settled);
             }
         } else if (result instanceof Resolved.Forgotten forgotten) {
-            takeOver(forgotten.now(), forgotten.since());
+            adoptTopology(forgotten.now(), forgotten.since());
             if (!(settled instanceof Work.Admin admin)) {
                 begin(settled);
             } else if (!hadResponded) {
@@ -365,7 +377,7 @@ final class ActiveOrchestrator extends Phase {
         }
     }
 
-    private void takeOver(Topology now, RecentRequests since) {
+    private void adoptTopology(Topology now, RecentRequests since) {
         topology = now;
         hasWritten = true;
         recent.addAll(since);

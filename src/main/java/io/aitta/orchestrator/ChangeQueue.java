@@ -45,7 +45,10 @@ final class ChangeQueue {
         waiting.add(new Waiting(change, responseDeadline(request.millisLeft(), nowNanos)));
     }
 
-    /** The time to respond to a request, a little before its deadline, so that the response arrives in time. */
+    /**
+     * The monotonic time, in nanoseconds, by which the orchestrator must respond to a request. It is a little before
+     * the request's deadline, so that the response arrives in time.
+     */
     static long responseDeadline(long millisLeft, long nowNanos) {
         long margin = Math.min(MAX_MARGIN_MILLIS, millisLeft / 5);
         return nowNanos + (millisLeft - margin) * 1_000_000;

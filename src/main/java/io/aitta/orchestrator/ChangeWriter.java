@@ -9,19 +9,19 @@ import io.aitta.topology.Topology;
 /**
  * Writes one change to {@code _meta}, and continues until the outcome is certain.
  *
- * <p>If the outcome of a write is unknown, it looks for the change in {@code _meta}, and may write it again. Should the
- * first write arrive late, it is the same change, and its epoch is written only once. Used only by the orchestrator's
- * thread.
+ * <p>If the outcome of a write is unknown, the writer looks for the change in {@code _meta}, and may write it again. A
+ * first write that arrives late does no harm: both writes have the same change, and each topology epoch is written only
+ * once. Used only by the orchestrator's thread.
  */
 final class ChangeWriter {
     private static final Resolved UNDECIDED = new Resolved.Undecided();
     private static final String NO_RESPONSE = "_meta has not responded yet";
 
     private final SharedState shared;
-    // Null if no change is being written.
+    // The change that is being written, and the topology that results from it. Both are null if there is none.
     private EpochRecord change;
     private Topology after;
-    // A write had an unknown outcome, and that has not been settled.
+    // Whether a write of this change has had an unknown outcome, so that the change may have taken effect.
     private boolean isUndecided;
     // The rejection of the last write; null while a write or a look-up is running.
     private Written.Rejected rejection;
@@ -63,7 +63,10 @@ final class ChangeWriter {
         return why;
     }
 
-    /** Returns {@link Resolved.Undecided} if the outcome is not certain yet, or if no change is being written. */
+    /**
+     * Handles the result of a write. Returns {@link Resolved.Undecided} if the outcome is not certain yet, or if no
+     * change is being written.
+     */
     Resolved onWritten(Written written) {
         if (change == null) {
             return UNDECIDED;
@@ -91,7 +94,7 @@ final class ChangeWriter {
         return UNDECIDED;
     }
 
-    /** Like {@link #onWritten}. */
+    /** Handles the result of looking for the change in {@code _meta}. Returns the same as {@link #onWritten}. */
     Resolved onResolved(Resolved resolved) {
         if (change == null) {
             return UNDECIDED;

@@ -41,7 +41,7 @@ public final class ClusterFile {
     private final Path oldAddressesFile;
     private final Path successorFile;
 
-    /** @param dataDir exists */
+    /** @param dataDir the node's data directory, which must exist */
     public ClusterFile(Path dataDir) {
         clusterFile = dataDir.resolve("cluster.bin");
         topologyFile = dataDir.resolve("topology.bin");
@@ -86,14 +86,17 @@ public final class ClusterFile {
     }
 
     /**
-     * Stores the topology of the cluster to which the node moves at its next start, and returns when that is durable. It has
-     * a file of its own, because the running node may still cache topologies of the former cluster.
+     * Stores the topology of the cluster to which the node moves at its next start, and returns when that is durable.
+     * That topology has a file of its own, because the running node may still cache topologies of the former cluster.
      */
     synchronized void storeSuccessor(Topology successor) {
         replace(successorFile, TopologyCodec.encode(successor));
     }
 
-    /** Makes a stored successor the cached topology. Call it before the node reads its cluster; it can be repeated. */
+    /**
+     * If {@link #storeSuccessor} has stored a topology, makes it the cached topology. Call this before the node reads
+     * its cluster. It is safe to repeat after a crash.
+     */
     public synchronized void installSuccessor() {
         read(successorFile).map(TopologyCodec::decode).ifPresent(successor -> {
             cacheTopology(successor);
@@ -129,7 +132,8 @@ public final class ClusterFile {
 
     public synchronized void cacheTopology(Topology topology) {
         try {
-            // First, so that no older release starts on a topology that it cannot use.
+            // Raise the version file before writing the topology, so that no older release starts on a topology that it
+            // cannot use.
             ClusterVersionFile.raise(topologyFile.getParent(), topology.clusterVersion());
         } catch (IOException e) {
             throw new UncheckedIOException(

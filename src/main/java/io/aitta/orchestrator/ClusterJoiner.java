@@ -48,11 +48,13 @@ import org.slf4j.Logger;
  * that look for the cluster. While the cluster lacks most of the known nodes, it continues to look for them, because
  * they may have formed it elsewhere. On every node it must run under the user guardian with the name {@link #NAME}.
  *
- * <p>A node without data begins no cluster while an existing one calls it, and joins that one instead ({@link IncomingCalls}).
+ * <p>A node without data does not bootstrap a cluster while an existing cluster is trying to reach it, and joins that
+ * cluster instead ({@link IncomingCalls}).
  *
- * <p>A node that is to force a new cluster first looks for its old one in the same way, and joins nothing. The members of a
- * forced cluster tell nodes of the former one that it was replaced. A survivor of a failover that has missed its message gets
- * the topology first, and moves to the new cluster.
+ * <p>A node that is to force a new cluster first looks for its old one in the same way, and joins nothing. The members
+ * of a forced cluster tell nodes of the former one that it was replaced. A node that a failover has included in the new
+ * cluster, but that has missed the failover's message, is sent the new topology before that news, and moves to the new
+ * cluster.
  *
  * <p>A node of the cluster's voter zones does not begin the cluster while another region may have replaced it
  * ({@link Regions#silentRegions}).
@@ -61,7 +63,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     public static final String NAME = "joiner";
 
     private static final Duration TICK = Duration.ofMillis(100);
-    /** A member has only slow checks to make. */
+    /**
+     * The tick once this node is a member. It is longer, because the remaining checks are due only every few seconds.
+     */
     private static final Duration TICK_AS_MEMBER = Duration.ofMillis(500);
 
     private static final long ASK_AGAIN_NANOS = Duration.ofMillis(500).toNanos();
@@ -77,8 +81,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     /**
      * A message between the joiners of two nodes. The response to a request is a greeting with {@code request} unset.
      *
-     * @param clusterVersion the one that the sender knows; 0 if none
-     * @param maxVersion the highest that its release supports
+     * @param clusterVersion the cluster version that the sender knows; 0 if it knows none
+     * @param maxVersion the highest cluster version that the sender's release supports
      * @param hasData see {@link Listener#hasData}
      * @param formerClusters see {@link Topology#formerClusterIds}
      */
@@ -92,7 +96,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             List<String> formerClusters)
             implements Message, CborMessage {}
 
-    /** @param topology encoded; of a cluster that has replaced the receiver's, and has a node with the receiver's id */
+    /** @param topology the encoded topology of a cluster that has replaced the receiver's, and lists its node id */
     record Successor(ByteString topology) implements Message, CborMessage {}
 
     private enum Tick implements Message {
@@ -143,7 +147,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         /** No other node with data has responded. This node must restart, and force a new cluster. */
         void mayForce();
 
-        /** This node has no data, and the cluster that it knows was replaced. It must restart without it. */
+        /**
+         * This node has no data, and the cluster that it knows was replaced. The node must forget that cluster and
+         * restart.
+         */
         void mustForgetCluster();
 
         /** See {@link FailoverAgent#adopt}. */
@@ -153,7 +160,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     private final NodeId node;
     private final Cluster cluster;
     private final Address self;
+
+    /** The id of the cluster in the data directory; empty if there is none. */
     private final String remembered;
+
     private final SeedElection election;
     private final TimerScheduler<Message> timers;
     private final Search search;
@@ -170,7 +180,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     private long lastAsked;
     private long lastJoined;
     private boolean hasJoined;
+
+    /** Whether the joiner makes no more decisions, because the node has left the cluster, or must stop or restart. */
     private boolean isOver;
+
     private boolean hasConflict;
 
     /**
@@ -272,7 +285,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         boolean isOfFormerCluster = view.current().formerClusterIds().contains(announcement.cluster());
         election.receive(isOfFormerCluster || search.isToForce() ? announcement.withoutCluster() : announcement, now());
         if (isOfFormerCluster && view.current().node(announcement.node()).isPresent() && mayHaveSurvivors()) {
-            // The receiver decides whether it is a survivor. If not, the greeting that follows stops it.
+            // The other node decides whether the new topology lists its data directory. If not, the greeting that
+            // follows tells it that its cluster was replaced, and it stops.
             send(announcement.address(), new Successor(ByteString.copyFrom(TopologyCodec.encode(view.current()))));
         }
         if (greeting.request() || isOfFormerCluster) {
@@ -304,7 +318,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         return this;
     }
 
-    /** Whether this cluster may have been made by a failover, so that a node of its topology may still be in the former one. */
+    /**
+     * Whether this cluster may have been made by a failover, so that a node of its topology may have missed the
+     * failover and still run in the former cluster.
+     */
     private boolean mayHaveSurvivors() {
         var topology = view.current();
         return !topology.formerClusterIds().isEmpty() && Feature.REGIONS.isEnabledAt(topology.knownClusterVersion());
@@ -320,7 +337,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                         .collect(Collectors.toSet());
     }
 
-    /** Checked before joining, because as a member this node would serve requests, and could become the orchestrator. */
+    /**
+     * Why this node's release cannot run with the greeting's sender; empty if it can. Checked before joining, because
+     * as a member this node would serve requests, and could become the orchestrator.
+     */
     private Optional<String> versionProblem(Greeting greeting) {
         Announcement other = greeting.announcement();
         if (!remembered.isEmpty() && !remembered.equals(other.cluster())) {
@@ -331,7 +351,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             int version = Math.min(greeting.maxVersion(), Release.CURRENT.maxVersion());
             return Release.CURRENT.problemWith("a new cluster with node " + other.node(), version);
         }
-        // The sender's topology may be the older one.
+        // Use the higher version, because the sender's topology may be older than this node's.
         int version = Math.max(greeting.clusterVersion(), view.current().knownClusterVersion());
         return greeting.clusterVersion() == 0 ? Optional.empty() : Release.CURRENT.problemWith("the cluster", version);
     }
@@ -351,7 +371,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         if (probed.failure() != null) {
             log().warn("The port {} cannot be probed", probed.address(), probed.failure());
         } else if (!isOver && probed.result().cannotReachUs() && search.seeds().contains(probed.address())) {
-            // The seed's name did not resolve yet when this was checked at the start.
+            // The same check at startup missed this seed, because its name did not resolve yet.
             isOver = true;
             listener.unreachableFrom(probed.address());
         } else {
@@ -458,7 +478,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         return PRESENT.contains(cluster.selfMember().status());
     }
 
-    /** Whether this cluster has most of the known nodes. Then there is no larger part to look for. */
+    /**
+     * Whether most nodes of the topology are members of this Pekko cluster. If so, no larger one can exist elsewhere.
+     */
     private boolean hasMajority() {
         var topology = view.current();
         if (topology.epoch().equals(Epoch.ZERO)) {
@@ -473,7 +495,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         return 2 * missing.size() < all;
     }
 
-    /** Where nodes of a former cluster may still run. If they are its majority, they ask nobody. */
+    /**
+     * The addresses at which nodes of a replaced cluster may still run. This node must contact them, because nodes that
+     * have the majority of their own cluster do not look for another one.
+     */
     private Set<String> formerAddresses() {
         var addresses = view.current().removed().stream()
                 .map(RemovedNodeRecord::getClusterEndpoint)
@@ -506,8 +531,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         var members = members();
         var here = new HashSet<>(members.keySet());
         if (clusterId().isEmpty()) {
-            // A restarted member would not join this node, which knows no cluster, and so never replace its former
-            // process.
+            // Do not count unreachable members as being here. Such a member may have restarted elsewhere. It would not
+            // join this node, which knows no cluster id, so its former process would stay in the member list for ever.
             cluster.state().getUnreachable().forEach(member -> here.remove(textOf(member.address())));
         }
         boolean isElsewhere = other.members() > 0 && !here.contains(other.address()) && !here.contains(other.oldest());
@@ -525,8 +550,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     }
 
     /**
-     * Whether the other side is larger only by a region of distant nodes, and still lists the members of this one. This side has
-     * then removed it, and it is the one that rejoins.
+     * Whether this side of a network partition has removed the other side, which must then be the one to rejoin even if
+     * it has more members. That is so if this side has the quorum, the other side still lists members of this side, and
+     * the cluster has distant nodes ({@link Regions#distantNodes}), which do not count for a quorum.
      */
     private boolean isRemovedByThisSide(Announcement other, Map<String, Member> members) {
         var topology = view.current();
@@ -565,7 +591,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     }
 
     private void tell(String address, boolean request) {
-        // A survivor would stop at the news that its cluster was replaced. Its response brings it the topology first.
+        // Do not tell a survivor of a failover yet that its cluster was replaced, because it would stop. When it
+        // responds, onGreeting() sends it the new topology first.
         tell(address, request, !survivorAddresses().contains(address));
     }
 

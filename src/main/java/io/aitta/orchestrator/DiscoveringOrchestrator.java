@@ -12,8 +12,8 @@ import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
 
 /**
- * The phase in which the orchestrator discovers its cluster. The nodes report what they remember, and {@link Bootstrap}
- * has the rules.
+ * The phase in which the orchestrator discovers its cluster. Each node reports the cluster that it remembers, and
+ * {@link Bootstrap} decides whether to continue that cluster or to create a new one.
  */
 final class DiscoveringOrchestrator extends Phase {
     // When a node first reported a previous cluster; null until then.
@@ -72,7 +72,8 @@ final class DiscoveringOrchestrator extends Phase {
             log().info("This is cluster {}", join.cluster().clusterId());
             return new LoadingOrchestrator(shared, join.cluster());
         }
-        // Nodes that wait to rejoin remember no cluster, but may have received its topology.
+        // Nodes that wait to rejoin remember no cluster, but may have received a topology. A cluster exists then, so
+        // none is created.
         if (verdict instanceof Bootstrap.Verdict.CreateCluster create
                 && shared.view.current().clusterId().isEmpty()) {
             shared.hellos.keySet().retainAll(present);

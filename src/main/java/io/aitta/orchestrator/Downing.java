@@ -49,10 +49,16 @@ public final class Downing extends AbstractBehavior<Object> {
     private final BooleanSupplier isOrchestratorAwaited;
     private final long removeAfterMillis;
 
-    /** Includes the link state, so that a member's timeout restarts when its replication connection comes back. */
+    /**
+     * An unreachable member. Whether its replication connections work is part of the key, so that the member's timeout
+     * restarts when that changes.
+     */
     private record Suspect(UniqueAddress member, boolean isLinked) {}
 
-    /** Time is counted in ticks, so that a pause of this node does not count against others. */
+    /**
+     * For how many ticks each suspect has been unreachable. Counting ticks keeps a pause of this node from counting
+     * against other nodes.
+     */
     private final Map<Suspect, Long> ticksLost = new HashMap<>();
 
     /** @param isOrchestratorAwaited whether an admin command of this node waits for the orchestrator */

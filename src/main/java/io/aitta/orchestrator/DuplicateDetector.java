@@ -25,7 +25,7 @@ final class DuplicateDetector {
     private final ClusterHealth health;
     private final long graceNanos;
     // For each node id, the younger of two processes, and the time when it was first noticed.
-    private final Map<NodeId, SuspectedDuplicate> doubts = new HashMap<>();
+    private final Map<NodeId, SuspectedDuplicate> suspects = new HashMap<>();
 
     private record SuspectedDuplicate(String member, long sinceNanos) {}
 
@@ -34,19 +34,23 @@ final class DuplicateDetector {
         this.graceNanos = graceNanos;
     }
 
-    /** @param olderProcess from {@link #olderProcess} */
+    /**
+     * Decides whether the sender of a hello is a duplicate.
+     *
+     * @param olderProcess the result of {@link #olderProcess} for this hello
+     */
     Verdict judge(Hello hello, Optional<Member> olderProcess, long nowNanos) {
         NodeId node = hello.node().id();
         if (olderProcess.isEmpty()) {
-            doubts.computeIfPresent(node, (id, doubt) -> doubt.member().equals(hello.member()) ? null : doubt);
+            suspects.computeIfPresent(node, (id, suspect) -> suspect.member().equals(hello.member()) ? null : suspect);
             return Verdict.UNIQUE;
         }
-        SuspectedDuplicate doubt = doubts.compute(
+        SuspectedDuplicate suspect = suspects.compute(
                 node,
                 (id, before) -> before != null && before.member().equals(hello.member())
                         ? before
                         : new SuspectedDuplicate(hello.member(), nowNanos));
-        return nowNanos - doubt.sinceNanos() >= graceNanos ? Verdict.DUPLICATE : Verdict.WAIT;
+        return nowNanos - suspect.sinceNanos() >= graceNanos ? Verdict.DUPLICATE : Verdict.WAIT;
     }
 
     /** An older member with the same node id that can be reached. */

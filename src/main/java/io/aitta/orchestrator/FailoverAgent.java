@@ -17,14 +17,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's part in a {@link RegionFailover}: it reports how far its replicas go, and moves to the new cluster. On every node it
- * must run under the user guardian with the name {@link #NAME}, on threads that may block. Thread-safe.
+ * A node's part in a {@link RegionFailover}: it reports where the logs of its replicas end, and moves to the new
+ * cluster. On every node it must run under the user guardian with the name {@link #NAME}, on threads that may block.
+ * Thread-safe.
  */
 public final class FailoverAgent {
     /** Part of the protocol between nodes. */
     public static final String NAME = "failover-agent";
 
-    /** A replica takes at most about 1,000 bytes, and the topology 800,000, of a message's 2 MiB. */
+    /**
+     * The most replicas in one response. Each takes at most about 1,000 bytes and the topology at most 800,000, so a
+     * response fits into a message of 2 MiB.
+     */
     static final int PAGE = 1_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(FailoverAgent.class);
@@ -32,8 +36,10 @@ public final class FailoverAgent {
     public sealed interface Message {}
 
     /**
+     * Requests one page of the list of the node's replicas.
+     *
      * @param knownEpoch the epoch of the sender's topology
-     * @param skip the number of replicas that earlier responses have had
+     * @param skip the number of replicas that the earlier pages have listed
      */
     record GetHoldings(long knownEpoch, int skip, ActorRef<Holdings> replyTo) implements Message, CborMessage {}
 
@@ -42,16 +48,19 @@ public final class FailoverAgent {
     /**
      * @param replicas in the order of their ids; if there are {@link #PAGE}, more may follow
      * @param isStarting whether the node is still replaying binlogs; it then reports no replicas
-     * @param topology the encoded topology of the node, if it is newer than the sender's; otherwise empty
+     * @param topology the encoded topology of the node, if it is newer than the requester's; otherwise empty
      * @param successorId see {@link Adopted}
      */
     record Holdings(boolean isStarting, List<Held> replicas, ByteString topology, String successorId)
             implements CborMessage {}
 
-    /** @param topology encoded; of a cluster that replaces the receiver's */
+    /** @param topology the encoded topology of the cluster that replaces the receiver's */
     record Adopt(ByteString topology, ActorRef<Adopted> replyTo) implements Message, CborMessage {}
 
-    /** @param successorId the cluster to which the node moves, which an earlier request may have decided; empty: none */
+    /**
+     * @param successorId the id of the cluster to which the node moves; empty if there is none. It differs from the
+     *     requested cluster if the node has adopted another one before
+     */
     record Adopted(String successorId) implements CborMessage {}
 
     private final NodeId self;

@@ -11,9 +11,10 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * Tracks whether a cluster that this node does not know expects it at its address. The node has then most likely lost its
- * disk. A call is either an {@link Invitation}, or an attempt to connect to the replication port. The latter is the only sign
- * of a cluster without {@code Feature.INVITATIONS}, and does not say where to join.
+ * Tracks whether a cluster that this node does not know is trying to reach a node at this address. If so, this node has
+ * most likely lost its disk. Such an attempt is a <em>call</em>: either an {@link Invitation}, or an attempt to connect
+ * to the replication port. The latter is the only sign of a cluster without {@code Feature.INVITATIONS}, and does not
+ * say where to join.
  *
  * <table>
  *   <caption>What a call causes</caption>
@@ -27,17 +28,20 @@ import java.util.function.Supplier;
  * by TLS between nodes, if that is configured. Thread-safe.
  */
 public final class IncomingCalls {
-    /** How long the cluster port must be open before the node may conclude that nobody calls: two {@link Inviter#INTERVAL}s and a handshake. */
+    /**
+     * How long the cluster port must be open before the node may conclude that no cluster is calling it. That is time
+     * for two {@link Inviter#INTERVAL}s and a handshake.
+     */
     static final Duration LISTEN = Duration.ofSeconds(1);
 
-    /** How long a call counts. Callers repeat it at least every two seconds. */
+    /** How long a call has an effect after it was received. Callers repeat their calls at least every two seconds. */
     static final Duration VALIDITY = Duration.ofSeconds(5);
 
-    /** How another cluster can know this node. */
+    /** What stays the same when this node loses its disk, and so tells whether a call is meant for it. */
     public enum Identity {
-        /** Its cluster port is any free one, so a call is meant for an earlier user of that port. */
+        /** Nothing: the node takes any free cluster port, so a call is meant for an earlier user of that port. */
         NONE,
-        /** It has no configured id, so it gets another one when it loses its disk. */
+        /** Only the address: the node has no configured id, and gets a new one with an empty disk. */
         ADDRESS,
         ADDRESS_AND_ID;
 
@@ -121,7 +125,8 @@ public final class IncomingCalls {
             String cluster = call.invitation().get().clusterId();
             return !cluster.equals(clusterId()) && !known.formerClusterIds().contains(cluster);
         }
-        // A connection does not name its cluster. In a larger cluster, it may come from a node that has just joined.
+        // A connection does not say which cluster it comes from. So it counts only while this node is alone: in a
+        // larger cluster, it may come from a node that has just joined.
         return isAlone()
                 && known.node(call.caller()).isEmpty()
                 && known.removed().stream().noneMatch(removed -> removed.getNode()

@@ -87,7 +87,10 @@ public final class Inviter extends AbstractBehavior<Inviter.Message> {
                 .build();
     }
 
-    /** Probes first, because Pekko logs each failed connection, and then waits a second before it tries again. */
+    /**
+     * Probes the port of each absent node, and invites the node only if the port is open. Pekko would log each failed
+     * connection, and then wait a second before it tries again.
+     */
     private Behavior<Message> onTick() {
         var topology = parts.topology().get();
         if (!Feature.INVITATIONS.isEnabledAt(topology.knownClusterVersion())) {

@@ -24,9 +24,9 @@ import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
 
 /**
  * The phase in which the orchestrator reads the topology from {@code _meta}, retrying until it succeeds. If
- * {@code _meta} is empty, it writes the first epoch: the nodes, {@code _meta} itself, and the table {@code default}. In a
- * cluster that was forced from a survivor, it writes that node's topology instead. It
- * already welcomes the members of {@code _meta}, because {@code _meta} cannot respond before they hold it.
+ * {@code _meta} is empty, it writes the first epoch: the nodes, {@code _meta} itself, and the table {@code default}. In
+ * a cluster that was forced from a survivor, it writes that node's topology instead. It welcomes the members of
+ * {@code _meta} already in this phase, because they start their replicas of {@code _meta} only after the welcome.
  */
 final class LoadingOrchestrator extends Phase {
     private static final String FIRST_TABLE = "default";
@@ -71,7 +71,8 @@ final class LoadingOrchestrator extends Phase {
 
     @Override
     Behavior<OrchestratorMessage> onHello(Hello hello) {
-        // Use the newest known list of the members of _meta. An older list could make this ignore a current member.
+        // Use the newest known list of the members of _meta. An older list could make the orchestrator ignore a current
+        // member.
         boolean knowsBetter =
                 hello.known().filter(known -> known.isNewerThan(cluster)).isPresent();
         KnownCluster newest = knowsBetter ? hello.known().get() : cluster;

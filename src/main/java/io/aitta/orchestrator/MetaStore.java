@@ -33,13 +33,13 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.LongStream;
 
 /**
- * Stores the last {@value #EPOCHS_KEPT} epochs in {@code _meta}. {@code head} is the current epoch (8 bytes, big
- * endian), {@code topology/<16 hex digits>} the whole topology of an epoch, and {@code epoch/<16 hex digits>} its
- * {@link EpochRecord}.
+ * Stores the last {@value #EPOCHS_KEPT} topology epochs in {@code _meta}. The key {@code head} has the current epoch (8
+ * bytes, big endian), {@code topology/<16 hex digits>} the whole topology of an epoch, and
+ * {@code epoch/<16 hex digits>} its {@link EpochRecord}.
  *
- * <p>A write moves the head to the next epoch, in one transaction with the rest, and only if the head is still the one
- * that the writer knows. So an outdated writer changes nothing. Thread-safe. Only the stage of {@link #history} can
- * fail.
+ * <p>A write moves the head to the next epoch, in one transaction with that epoch's two keys, and only if the head is
+ * still the one that the writer knows. So an outdated writer changes nothing. Thread-safe. Only the stage of
+ * {@link #history} can fail.
  */
 record MetaStore(PartitionAccess access, long timeoutNanos) {
     static final int EPOCHS_KEPT = 1_000;
@@ -85,7 +85,8 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
          * The change was written as an epoch.
          *
          * @param now the topology of that epoch, or a later one if another orchestrator has changed it since
-         * @param since the requests that were written as this epoch and later ones; of many, only the last
+         * @param since the requests that were written as this epoch and later ones; at most the last
+         *     {@link RecentRequests#KEPT}
          */
         record Committed(EpochRecord change, Topology now, RecentRequests since) implements Resolved {}
 
@@ -112,7 +113,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
                 .exceptionally(failure -> new Loaded.Failed(describe(failure)));
     }
 
-    /** The topology of a past epoch. {@link Epoch#ZERO}: the empty one. */
+    /** The topology of a past epoch; {@link Topology#EMPTY} for {@link Epoch#ZERO}. */
     CompletionStage<Loaded> loadAt(Epoch epoch) {
         if (epoch.equals(Epoch.ZERO)) {
             return CompletableFuture.completedFuture(new Loaded.Found(Topology.EMPTY));
@@ -143,7 +144,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
     }
 
     /**
-     * Makes the change the next epoch, and deletes the oldest one.
+     * Writes the change as the next epoch, and deletes the epoch that is no longer kept.
      *
      * @param after the topology with the change
      */

@@ -39,7 +39,7 @@ import org.slf4j.Logger;
 /**
  * The cluster singleton that alone changes the topology. Its durable state is only in {@code _meta}, so the next
  * singleton can continue. Two singletons at the same time do no harm, because each change is a compare-and-set on the
- * epoch.
+ * topology epoch.
  *
  * <pre>
  * Discovering --(the cluster is known)--> Loading --(the topology is read or written)--> Active
@@ -62,13 +62,13 @@ public final class Orchestrator {
      * The parts of the node that the orchestrator uses.
      *
      * @param view from {@link TopologyView#start}
-     * @param agents reach the replicas of all nodes
+     * @param agents sends commands and queries to the replicas of any node
      * @param access reaches {@code _meta}; used only after the node has joined the cluster, or if it remembers its
      *     cluster
      * @param onWelcome called with the cluster when this node belongs to it and has stored this on its disk, and again
      *     when the members of {@code _meta} have changed. Called on an actor's thread, so it must not block
-     * @param onRejoining called with the reason why this node's new data directory cannot be registered yet, and without
-     *     one when the node is welcomed; must not block
+     * @param onRejoining called with the reason why this node's new data directory cannot be registered yet, and with
+     *     an empty value when the node is welcomed; must not block
      * @param onRejected called at most once, with a stable reason code and a human-readable message; the node must then
      *     stop
      */

@@ -32,7 +32,7 @@ import org.apache.pekko.actor.typed.javadsl.AskPattern;
  * {@link System#nanoTime()}'s clock, and the response comes at most a little later.
  *
  * <p>A change is retried until there is a reply or its deadline passes, even if another orchestrator has taken over. It
- * is applied only once, because it has an id that is stored with its epoch.
+ * is applied only once, because it has an id that is stored with its topology epoch.
  */
 public final class OrchestratorClient {
     /** A past state or change from {@code _meta}, or the reason why it cannot be read. */
@@ -116,9 +116,12 @@ public final class OrchestratorClient {
     }
 
     /**
-     * What is planned; {@link OrchestratorReply.Status#UNKNOWN} if the orchestrator does not respond within a second.
-     * Planning follows a change with a delay, so this waits up to a second for a plan of this node's current epoch, and
-     * until this node knows the epoch of the plan, in which moves that are no longer planned have begun.
+     * The moves that the orchestrator has planned; {@link OrchestratorReply.Status#UNKNOWN} if it does not respond
+     * within a second.
+     *
+     * <p>The result should match this node's topology, so this waits up to a second for two things. The plan must be
+     * for this node's current topology epoch or a later one, because planning lags behind changes. And this node must
+     * know the plan's epoch, or a move that has just begun would be neither in the plan nor in the topology.
      */
     public CompletionStage<OrchestratorReply.Status> status() {
         return status(STATUS_TIMEOUT);

@@ -19,8 +19,8 @@ public sealed interface OrchestratorMessage {
     /**
      * A node introduces itself, with the cluster that it remembers.
      *
-     * @param member the address of its actor system
-     * @param storedEpoch the epoch of the topology on its disk
+     * @param member the address of the node's actor system
+     * @param storedEpoch the epoch of the topology on the node's disk
      */
     record Hello(
             NodeInfo node,
@@ -38,7 +38,7 @@ public sealed interface OrchestratorMessage {
     record Change(Message command, RequestInfo request) implements OrchestratorMessage, CborMessage {}
 
     /**
-     * The sender of a request for a change.
+     * The id, the deadline and the sender of a request for a change.
      *
      * @param requestId identifies the request. It stays the same if the request is sent again, so that the change is
      *     made only once
@@ -67,14 +67,22 @@ public sealed interface OrchestratorMessage {
 
     record RecentFinished(Topology topology, Optional<RecentRequests> recent) implements OrchestratorMessage {}
 
-    /** @param isGone false if the deadline of the command passed first */
+    /**
+     * The end of a wait in {@link ReplicaRemovalBarrier}.
+     *
+     * @param isGone whether the node has removed its former replica; false if the command's deadline passed first
+     */
     record FormerReplicaGone(ChangeQueue.Waiting waiting, boolean isGone) implements OrchestratorMessage {}
 
     record NodesChanged() implements OrchestratorMessage {}
 
     record ReconcileNow() implements OrchestratorMessage {}
 
-    /** @param failure null if there was none */
+    /**
+     * The result of one decision of the reconciler.
+     *
+     * @param failure null if the decision succeeded; otherwise {@code actions} is null
+     */
     record Reconciled(Reconciler.Actions actions, Throwable failure) implements OrchestratorMessage {}
 
     record Performed(NodeId node, List<Declined> declined) implements OrchestratorMessage {}

@@ -13,7 +13,7 @@ public sealed interface OrchestratorReply extends CborMessage {
      * The change is done. {@link OrchestratorClient} passes this response on when its node's {@link TopologyView} has
      * reached the epoch too, unless the deadline comes first.
      *
-     * @param epoch in which the change took effect
+     * @param epoch the topology epoch in which the change took effect
      * @param partitionsNotReady the number of partitions of a new table that had no primary at the deadline
      */
     record Done(long epoch, int partitionsNotReady) implements OrchestratorReply {
@@ -44,7 +44,7 @@ public sealed interface OrchestratorReply extends CborMessage {
     record Unknown(String message) implements OrchestratorReply {}
 
     /**
-     * @param epoch of the topology that the plan was made for. A later one may need moves that it does not have
+     * @param epoch the topology epoch that the plan was made for. A later epoch may need moves that the plan lacks
      * @param movesPlanned the number of planned moves that have not started; empty before the first plan
      * @param shortages the moves that are not planned for lack of disk space
      */

@@ -12,7 +12,7 @@ import java.util.List;
 /**
  * The settings of this package, checked once. reference.conf explains each key.
  *
- * @param seeds if empty, no new cluster is bootstrapped
+ * @param seeds the cluster addresses of the seed nodes. If there are none, no new cluster is bootstrapped
  * @param settle how long to wait for further nodes after the first one that remembers a cluster
  * @param duplicateGrace how long to wait for an older process with the same node id to exit
  * @param reconciler how replicas are moved

@@ -23,7 +23,10 @@ public final class PortProbe {
         InetAddress resolve(String host) throws UnknownHostException;
     }
 
-    /** @param cannotReachUs whether this node listens on a loopback address, and the other does not */
+    /**
+     * @param cannotReachUs whether this node listens on a loopback address, and the probed node does not, so that it
+     *     cannot connect back
+     */
     record Result(Port port, boolean cannotReachUs) {}
 
     private final boolean isOnLoopback;

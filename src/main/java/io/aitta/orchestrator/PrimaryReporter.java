@@ -20,7 +20,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * Reports elections that this node has won or heard of to the orchestrator, until the topology shows their result or a
- * newer one. One timer serves all partitions. It stops when there is nothing to report.
+ * newer one. One timer serves all partitions. The timer stops when there is nothing to report.
  */
 final class PrimaryReporter extends AbstractBehavior<PrimaryReporter.Message> {
     sealed interface Message {}
@@ -30,12 +30,12 @@ final class PrimaryReporter extends AbstractBehavior<PrimaryReporter.Message> {
     private record Send() implements Message {}
 
     /**
-     * The maximum number of waiting reports, more than a node has replicas. If one is dropped, the next election makes
-     * up for it.
+     * The maximum number of waiting reports, more than a node has replicas. If a report is dropped, the topology lacks
+     * that primary until the partition's next election is reported.
      */
     private static final int MAX_PENDING = 65_536;
 
-    private static final int MAX_OF_MESSAGE = 1_000;
+    private static final int MAX_REPORTS_PER_MESSAGE = 1_000;
     private static final Duration GATHER = Duration.ofMillis(10);
     private static final Duration REPEAT = Duration.ofSeconds(1);
 
@@ -90,8 +90,8 @@ final class PrimaryReporter extends AbstractBehavior<PrimaryReporter.Message> {
         pending.entrySet().removeIf(entry -> isSettled(topology, entry.getKey(), entry.getValue()));
         List<PrimaryReport> reports = new ArrayList<>();
         pending.forEach((partition, primary) -> reports.add(new PrimaryReport(partition, primary)));
-        for (int from = 0; from < reports.size(); from += MAX_OF_MESSAGE) {
-            int to = Math.min(reports.size(), from + MAX_OF_MESSAGE);
+        for (int from = 0; from < reports.size(); from += MAX_REPORTS_PER_MESSAGE) {
+            int to = Math.min(reports.size(), from + MAX_REPORTS_PER_MESSAGE);
             orchestrator.tell(new OrchestratorMessage.ReportPrimaries(List.copyOf(reports.subList(from, to))));
         }
         if (!pending.isEmpty()) {

@@ -9,7 +9,7 @@ import java.util.UUID;
 /**
  * Remembers the responses to the last change requests, by request id. If a request is retried, because its response was
  * lost or its orchestrator died, it gets the same response, and the change is not made twice. This works across
- * orchestrators, because an epoch stores the id of its request. Not thread-safe.
+ * orchestrators, because each topology epoch stores the id of its request. Not thread-safe.
  */
 final class RecentRequests {
     /** The number of requests that are remembered, and of epochs that are searched for them. */
@@ -22,12 +22,15 @@ final class RecentRequests {
         }
     };
 
-    /** An id for an attempt to make a change without a request. */
+    /** A unique id for a change that no admin request has caused, such as a registration. */
     static String changeId() {
         return UUID.randomUUID().toString();
     }
 
-    /** An id for an attempt to execute a request. Two orchestrators may try the same request for the same epoch. */
+    /**
+     * A unique id for one attempt to execute a request. It has the request's id and a random part, because two
+     * orchestrators may try to write the same request as the same epoch.
+     */
     static String changeId(String requestId) {
         return requestId + '/' + UUID.randomUUID();
     }

@@ -37,7 +37,8 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  * thread, one decision at a time, because planning can take long.
  *
  * <p>Replica commands are sent even while a topology change is being written. When a replica of {@code _meta} moves,
- * that write may be waiting for the command. If nothing is watched or has changed, it only measures the usage.
+ * that write may be waiting for the command. While no partition is watched and nothing changes, the only requests to
+ * the nodes are those that measure their usage.
  */
 final class ReconcilerLoop {
     /** {@link Reconciler#decide}. Called by one thread at a time. */
@@ -56,18 +57,23 @@ final class ReconcilerLoop {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(1);
     /** How often the nodes are asked for reports on the watched partitions. */
     private static final long ASK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    /** The interval for a node that has just received commands. It gets no further commands earlier. */
+    /** How long after performing commands a node gets its next request, for reports or with further commands. */
     private static final long ASK_AFTER_COMMANDS_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
     /** The delay after a failure, and after changes that were rejected. */
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** How long a measurement is cached. */
+    /** How long a measurement of the nodes' usage is cached. */
     private static final long USAGE_MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(1);
-    /** Short, because a decision waits for the measurement. */
+    /**
+     * The minimum timeout for measuring the nodes' usage. It is short, because a decision waits for the measurement.
+     */
     private static final Duration USAGE_TIMEOUT = Duration.ofMillis(500);
 
     /**
-     * @param movesEnded when this changes, disks are measured again, because a finished move no longer reserves space
+     * A cached measurement of the usage of {@code nodes}.
+     *
+     * @param movesEnded the number of moves that had ended by then. When it changes, the disks are measured again,
+     *     because a finished move no longer reserves space
      */
     private record Measurement(CompletionStage<ClusterUsage> usage, Set<NodeId> nodes, long movesEnded, long atNanos) {}
 
@@ -90,20 +96,26 @@ final class ReconcilerLoop {
     private final AdaptiveTimeout usageTimeout = new AdaptiveTimeout(USAGE_TIMEOUT);
     // Commands for nodes that are still busy with another request; for each partition only the newest.
     private final Map<NodeId, Map<PartitionId, ReplicaCommand>> commands = new HashMap<>();
-    // Commands that were decided during a write. Only the newest of each kind is kept, because it includes the older
-    // ones.
+    // The topology commands that were decided while a write was in progress, by kind. Only the newest of each kind is
+    // kept, because it includes the older ones.
     private final Map<Class<?>, TopologyCommand> waiting = new LinkedHashMap<>();
-    // Null before the first decision.
+    // The result of the last decision; null before the first one.
     private Reconciler.Actions last;
     // The epochs of the topologies that the last decision and the running one are about.
     private long lastEpoch;
     private long decidingEpoch;
-    // Null before the first decision.
+    // The cached usage of the nodes; null before the first decision.
     private Measurement measurement;
-    private boolean isNews = true;
+
+    /** Whether the topology, a node's health or a report has changed since the last decision began. */
+    private boolean hasNewInput = true;
+
     private boolean isDeciding;
     private boolean isWriting;
-    /** Whether the write in progress begins moves. A plan that is made meanwhile has not counted those. */
+    /**
+     * Whether the write in progress begins moves. A plan that is made meanwhile does not know of those moves, so its
+     * own moves are discarded.
+     */
     private boolean isBeginningMoves;
 
     private long begunNanos;
@@ -132,7 +144,7 @@ final class ReconcilerLoop {
     }
 
     void onNews() {
-        isNews = true;
+        hasNewInput = true;
         schedule();
     }
 
@@ -146,8 +158,11 @@ final class ReconcilerLoop {
         onNews();
     }
 
-    /** Writes commands, or keeps them for the next write. Commands that are valid only for their epoch are not kept.
-     * Moves are kept only until the next decision, which knows better which nodes are up. */
+    /**
+     * Writes topology commands, or keeps them for the next write if one is in progress. Commands that are valid only
+     * for the topology epoch in which they were decided are not kept. Moves are kept only until the next decision,
+     * which has newer information on which nodes are up.
+     */
     private void write(List<TopologyCommand> decided) {
         if (isWriting) {
             waiting.remove(TopologyCommand.BeginMoves.class);
@@ -186,12 +201,12 @@ final class ReconcilerLoop {
         schedule();
     }
 
-    /** {@link Long#MAX_VALUE} if none is due. */
+    /** The time until the next decision, in nanoseconds; {@link Long#MAX_VALUE} if none is scheduled. */
     private long nanosToDecision(long now) {
-        if (isDeciding || !isNews && (last == null || last.wakeAtNanos() == Long.MAX_VALUE)) {
+        if (isDeciding || !hasNewInput && (last == null || last.wakeAtNanos() == Long.MAX_VALUE)) {
             return Long.MAX_VALUE;
         }
-        return Math.max(0, (isNews ? notBeforeNanos : last.wakeAtNanos()) - now);
+        return Math.max(0, (hasNewInput ? notBeforeNanos : last.wakeAtNanos()) - now);
     }
 
     private void schedule() {
@@ -213,7 +228,7 @@ final class ReconcilerLoop {
     // ---- decisions ----------------------------------------------------------------------------------------------
 
     private void decide(long now) {
-        isNews = false;
+        hasNewInput = false;
         isDeciding = true;
         begunNanos = now;
         decidingEpoch = topology.epoch().value();
@@ -254,7 +269,7 @@ final class ReconcilerLoop {
         if (reconciled.failure() != null) {
             context.getLog().error("Planning changes of replicas failed; trying again later", reconciled.failure());
             notBeforeNanos = now + PAUSE_NANOS;
-            isNews = true;
+            hasNewInput = true;
             schedule();
             return;
         }
@@ -304,8 +319,8 @@ final class ReconcilerLoop {
     }
 
     /**
-     * The partitions to ask each node about. A watched partition's primary is asked, or all of its nodes if there is
-     * none.
+     * The partitions to ask each node about. A watched partition's primary is asked, or all of its nodes that are up if
+     * no primary is known.
      */
     private Map<NodeId, Set<PartitionId>> requests() {
         var requests = new LinkedHashMap<NodeId, Set<PartitionId>>();

@@ -50,9 +50,10 @@ import org.slf4j.LoggerFactory;
  *   ask each survivor for its replicas --> {@link ForcedTopology} --> the first survivor stores it --> all others do --> restart
  * </pre>
  *
- * The first survivor by id decides between concurrent requests, because it adopts only one cluster. A survivor that misses the
- * message learns of the new cluster from its nodes ({@link ClusterJoiner}). From the restart on, all is as after
- * {@code --force-new-cluster}: the orchestrator recovers the partitions, and the new cluster id fences the lost nodes.
+ * Of two concurrent requests only one succeeds, because both go first to the survivor with the lowest id, which adopts
+ * only one new cluster. A survivor that misses the message learns of the new cluster from its nodes
+ * ({@link ClusterJoiner}). From the restart on, everything proceeds as after {@code --force-new-cluster}: the
+ * orchestrator recovers the partitions, and the new cluster id fences the lost nodes.
  *
  * @param forgotten addresses that must not be contacted; see {@link RememberedAddresses#forgotten}
  */
@@ -71,7 +72,7 @@ public record RegionFailover(Supplier<Topology> topology, NodeRpcClient calls, S
         record Unknown(String message) implements Outcome {}
     }
 
-    /** The stage never fails. */
+    /** Runs a failover, or its dry run. The returned stage never fails: errors are outcomes. */
     public CompletionStage<Outcome> run(FailOverRequest request) {
         Topology known = topology.get();
         Set<NodeId> survivors = nodes(known, node -> calls.isReachable(node.id()) && !node.hasLostDisk());
@@ -86,7 +87,12 @@ public record RegionFailover(Supplier<Topology> topology, NodeRpcClient calls, S
                 .thenCompose(holdings -> decide(request, known, survivors, holdings));
     }
 
-    /** @param before the replicas of the earlier pages */
+    /**
+     * Fetches the list of a node's replicas, page by page. The result is empty if the node does not respond.
+     *
+     * @param epoch the epoch of this node's topology
+     * @param before the replicas of the earlier pages
+     */
     private CompletionStage<Optional<Holdings>> holdingsOf(NodeId node, long epoch, List<Held> before) {
         return calls.<Holdings>ask(
                         node, FailoverAgent.NAME, TIMEOUT, replyTo -> new GetHoldings(epoch, before.size(), replyTo))
@@ -233,7 +239,7 @@ public record RegionFailover(Supplier<Topology> topology, NodeRpcClient calls, S
         });
     }
 
-    /** The responses that arrive in time. */
+    /** Sends a request to each node. The result lacks the nodes that have not responded in time. */
     private static <A> CompletionStage<Map<NodeId, A>> fromAll(
             Collection<NodeId> nodes, Function<NodeId, CompletionStage<Optional<A>>> ask) {
         var responses = new ConcurrentHashMap<NodeId, A>();

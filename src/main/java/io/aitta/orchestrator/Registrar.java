@@ -24,8 +24,9 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 /**
  * Registers its node with the orchestrator, and learns which cluster the node belongs to. It resends its hello until it
  * gets a response, and only occasionally after that. It registers again when the orchestrator has moved, because a new
- * one needs all hellos, when the topology no longer lists this node, and when it has stored the removal of a
- * data directory, for which another node may wait.
+ * one needs all hellos, when the topology no longer lists this node, and when this node has stored a topology that
+ * removes a data directory: a node that rejoins with an empty disk may be waiting until the others have stored that
+ * removal.
  *
  * <p>It learns from the welcome and from the topology which nodes hold {@code _meta}, and stores that on disk before
  * notifying the rest of the node.
@@ -40,11 +41,11 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
     private final ActorRef<OrchestratorMessage> orchestrator;
     private final Duration helloInterval;
     private final List<AutoCloseable> subscriptions;
-    // The version on disk.
+    // The record of the cluster that is on disk; empty if the node has never joined one.
     private Optional<KnownCluster> known;
-    // The newest version. It is on disk too, unless it is being written.
+    // The newest record of the cluster; null if there is none. It is on disk too, unless a write is in progress.
     private KnownCluster learned;
-    // The members of _meta in the last topology; null before the first one.
+    // The record of the cluster according to the last topology received; null before the first topology.
     private KnownCluster seen;
     private boolean isListed;
     private List<RemovedNodeRecord> removedOnDisk;
@@ -159,7 +160,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
             return this;
         }
         var cluster = KnownCluster.of(topology);
-        // If epochs were missed, _meta may have moved away and back in between.
+        // If topology epochs were missed, _meta may have moved away and back in between.
         boolean isUnchanged = seen != null
                 && cluster.asOf().equals(seen.asOf().next())
                 && cluster.meta().equals(seen.meta());
@@ -181,7 +182,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         }
     }
 
-    /** Writes the newest version. Writes are serialized, so that an older version never overwrites a newer one. */
+    /** Writes {@link #learned} to disk. Writes are serialized, so that an older record never overwrites a newer one. */
     private void write() {
         isWriting = true;
         KnownCluster cluster = learned;

@@ -27,10 +27,10 @@ import java.util.TreeSet;
  */
 public record RememberedAddresses(Set<String> contacts, Set<String> forgotten) {
     /**
-     * Blocks on the disk. Addresses that are forgotten now are durable when this returns.
+     * Blocks on the disk. If this call decides to forget addresses, that decision is durable when it returns.
      *
      * @param clusterPort the port that the node has opened
-     * @param topology the last one that the node has stored; {@link Topology#EMPTY} if there is none
+     * @param topology the last topology that the node has stored; {@link Topology#EMPTY} if there is none
      * @throws ResourceUnavailableException if the node may be a copy; the message says what to do
      */
     public static RememberedAddresses load(

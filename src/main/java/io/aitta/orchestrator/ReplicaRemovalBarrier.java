@@ -53,7 +53,7 @@ final class ReplicaRemovalBarrier {
                 && delays(waiting, topology.partition(add.getTable(), add.getPartition()), new NodeId(add.getNode()));
     }
 
-    /** @param to well-formed, because the node that got the request has checked its fields */
+    /** @param to the node that is to get the replica. The node that received the request has validated this id */
     private boolean delays(Waiting waiting, Optional<PartitionInfo> partition, NodeId to) {
         boolean isNew = partition.isPresent() && !partition.get().isHeldBy(to);
         if (isNew) {

@@ -35,7 +35,10 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
 
     static final String NAME = "aitta-topology";
 
-    /** Short, because it passes whenever a node is away. The write has been sent by then, and is not undone. */
+    /**
+     * How long to wait for all nodes to acknowledge a write. It is short, because it expires whenever any node is down.
+     * A timeout does no harm: the write has been sent by then, and is not undone.
+     */
     private static final Duration WRITE_TIMEOUT = Duration.ofMillis(10);
 
     // The pause between two writes to disk. The first write has none, because replicas start only when it is done.
@@ -45,8 +48,8 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
     sealed interface Message {}
 
     /**
-     * Follows each write. Distributed Data notifies subscribers only periodically, and until then a client would not
-     * find its change at another node.
+     * Sent to every node after each write, to make its replicator notify subscribers at once. Distributed Data
+     * otherwise does so only periodically, and until then a client would not see its change at another node.
      */
     record Flush() implements Message, CborMessage {}
 
@@ -73,7 +76,7 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
                 replyTo -> new Replicator.Update<>(KEY, register, toAll, replyTo, register::merge),
                 Duration.ofSeconds(1),
                 system.scheduler());
-        // Whatever the outcome: gossip reaches the nodes that have not acknowledged.
+        // Flush even after a timeout. Gossip reaches the nodes that have not acknowledged the write.
         written.whenComplete((response, timeout) -> {
             for (var member : Cluster.get(system).state().getMembers()) {
                 String path = member.address() + "/system/" + NAME;
@@ -118,18 +121,21 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
         if (gossiped.response() instanceof Replicator.Changed<LWWRegister<ByteString>> changed) {
             LWWRegister<ByteString> register = changed.get(KEY);
             if (register.timestamp() > view.current().epoch().value()) {
-                return take(TopologyCodec.decode(register.getValue().toArray()));
+                return onNewTopology(TopologyCodec.decode(register.getValue().toArray()));
             }
         }
         return this;
     }
 
-    private Behavior<Message> take(Topology topology) {
+    private Behavior<Message> onNewTopology(Topology topology) {
         view.offer(topology);
         return caching || timers.isTimerActive(CacheNow.class) && !hasNewPartitions() ? this : onCacheNow();
     }
 
-    /** Requests for the child of a split wait until it is on disk, so there is no pause then. */
+    /**
+     * Whether the current topology has more partitions than the one on disk. It is then written without the usual
+     * pause, because requests for a new partition, such as the child of a split, wait until the topology is on disk.
+     */
     private boolean hasNewPartitions() {
         return view.current().partitionCount() > view.onDisk().partitionCount();
     }

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 public final class TopologyView {
     private static final Logger log = LoggerFactory.getLogger(TopologyView.class);
 
-    // The cluster this node remembers; empty if none.
+    // The id of the cluster in this node's data directory; empty if there is none.
     private final String remembered;
     private volatile Topology current;
     private volatile Topology onDisk;

@@ -3,10 +3,10 @@
  * node that join the cluster, register the node and receive the topology. Start at
  * {@link io.aitta.orchestrator.Orchestrator}.
  *
- * <p>A rule ({@code TopologyState}) turns a command into the next topology, and a sentence for each change.
- * {@code Orchestrator} writes both to the replicated table {@code _meta}, with a compare-and-set on the previous epoch,
- * so a stale singleton changes nothing. {@code _meta} keeps the last 1,000 epochs, each as a whole ({@code MetaStore}).
- * The same bytes go to every node through Distributed Data, and each node keeps the newest on disk
+ * <p>{@code TopologyState} turns a command into the next topology and a description of each change.
+ * {@code Orchestrator} writes both to the replicated table {@code _meta}, with a compare-and-set on the previous
+ * topology epoch, so a stale singleton changes nothing. {@code _meta} keeps the last 1,000 epochs, each as a whole
+ * ({@code MetaStore}). The same bytes go to every node through Distributed Data, and each node keeps the newest on disk
  * ({@code TopologyView}). Therefore nodes serve data after a restart before there is an orchestrator. New primaries are
  * collected into one epoch, for longer in a large cluster. Requests do not wait for that epoch, because replicas
  * forward them.
@@ -19,9 +19,9 @@
  * <ul>
  *   <li>What a node does when a cluster that it does not know calls it: {@code IncomingCalls}. {@code Inviter} makes the calls.
  *   <li>Whether a node may start at a new address: {@code RememberedAddresses}.
- *   <li>Whether a node's release fits the cluster version: {@code Release}. It is asked for the data directory
- *       ({@code ClusterVersionFile}), before joining ({@code ClusterJoiner}), on registration ({@code NodeRules}), for each
- *       topology ({@code TopologyView}) and for each peer ({@code PeerConnections}).
+ *   <li>Whether a node's release fits the cluster version: {@code Release}. The check is made for the data directory
+ *       ({@code ClusterVersionFile}), before joining ({@code ClusterJoiner}), on registration ({@code NodeRules}), for
+ *       each topology ({@code TopologyView}) and for each peer ({@code PeerConnections}).
  * </ul>
  */
 package io.aitta.orchestrator;

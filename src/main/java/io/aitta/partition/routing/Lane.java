@@ -649,8 +649,8 @@ final class Lane {
      *
      * <p>A primary does not respond while it runs a script. So if the batch has a script, or was sent behind one, its
      * writes get <em>overtime</em>: up to {@link TimeLimit#MAX_SCRIPT_FACTOR} times their timeout in all. Only calls
-     * with {@link QueuedWrite.Call#isPatient} get overtime; the others have a deadline that their client chose. A
-     * rejection that indicates an outage ends the overtime.
+     * with {@link QueuedWrite.Call#isPatient} get overtime; the others have a deadline that their client chose.
+     * A rejection that indicates an outage ends the overtime.
      */
     private static boolean isOverdue(Batch batch, QueuedWrite write, long nowNanos) {
         boolean getsOvertime = (batch.hasScript || batch.isBehindScript) && write.call.isPatient;

@@ -33,7 +33,9 @@ final class DistanceCompare implements Callable<Integer> {
     private static final int WRITERS = 64;
 
     /** Writers that wait for each other's responses fall into step, which hides queueing. A steady rate does not. */
-    private static final int STEADY_RATE = 1_000;
+    private static final int LOW_RATE = 200;
+
+    private static final int HIGH_RATE = 1_000;
 
     private static final int STEADY_CLIENTS = 256;
 
@@ -52,7 +54,7 @@ final class DistanceCompare implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         var link = new Wan.Link(roundTrip, Duration.ZERO, 0, 1_000);
-        Report.header(table, List.of("p50, p99 in ms", "one writer", WRITERS + " writers", "1,000 writes a second"));
+        Report.header(table, List.of("p50, p99 in ms", "one writer", WRITERS + " writers", "200 writes a second", "1,000 writes a second"));
         boolean isComplete = false;
         try (var wan = new Wan(NODES.size(), link)) {
             measureAitta(wan);
@@ -139,7 +141,8 @@ final class DistanceCompare implements Callable<Integer> {
                 name,
                 WanOptions.latencies(write(store, 1, 0)),
                 WanOptions.latencies(write(store, WRITERS, 0)),
-                WanOptions.latencies(write(store, STEADY_CLIENTS, STEADY_RATE)));
+                WanOptions.latencies(write(store, STEADY_CLIENTS, LOW_RATE)),
+ WanOptions.latencies(write(store, STEADY_CLIENTS, HIGH_RATE)));
         System.err.println(String.join(" | ", cells));
         Report.row(table, cells);
     }

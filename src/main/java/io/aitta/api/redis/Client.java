@@ -289,7 +289,6 @@ final class Client {
         caller = null;
         readLevel = ReadLevel.STRONG;
         followsRedirects = false;
-        queued = null;
-        unwatch();
+        endTransaction();
     }
 }

@@ -195,7 +195,11 @@ final class ClientCommands {
             case "USER" -> client -> userOf(client).equals(value);
             case "TYPE" -> ofType(call, position + 1);
             case "MAXAGE" -> connectedForAtLeast(call, position + 1);
-            case "SKIPME" -> client -> value.equalsIgnoreCase("no") || client != call.localCaller;
+            case "SKIPME" -> switch (call.word(position + 1)) {
+                case "YES" -> client -> client != call.localCaller;
+                case "NO" -> client -> true;
+                default -> throw RedisException.syntax();
+            };
             default -> throw RedisException.syntax();
         };
     }

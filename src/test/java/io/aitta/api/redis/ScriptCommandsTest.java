@@ -13,6 +13,22 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class ScriptCommandsTest extends RedisNodeFixture {
+    /** A transaction is charged once for each script that it holds. A script that RESET had left behind would be free. */
+    @Test
+    void resetForgetsTheScriptsOfATransaction() {
+        String sha = (String) client.call("SCRIPT", "LOAD", "return 1 --" + "x".repeat(500_000));
+        client.call("MULTI");
+        client.call("EVALSHA", sha, "0");
+        client.call("RESET");
+        client.call("MULTI");
+        assertThat(client.call("EVALSHA", sha, "0")).isEqualTo("QUEUED");
+        String value = "x".repeat(500_000);
+        for (int i = 0; i < 15; i++) {
+            assertThat(client.call("SET", "k", value)).isEqualTo("QUEUED");
+        }
+        assertThat(client.call("SET", "k", value)).asString().startsWith("-ERR the transaction exceeds");
+    }
+
     @Test
     void aNewScriptKeepsItsPlaceInAPipeline() {
         send(client, "SET k a", "EVAL \"return redis.call('append', KEYS[1], 'b') -- " + table + "\" 1 k", "GET k");

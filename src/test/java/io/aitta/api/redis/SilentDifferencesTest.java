@@ -141,6 +141,7 @@ class SilentDifferencesTest extends RedisNodeFixture {
                 client,
                 "-ERR COMMAND LIST has no filters here; call it without arguments",
                 "-ERR Unknown client type 'nobody'");
+        expect(send(client, "CLIENT KILL ID 999999 SKIPME maybe"), "-ERR syntax error");
         assertThat(client.call("COMMAND", "INFO")).isEqualTo(client.call("COMMAND"));
     }
 

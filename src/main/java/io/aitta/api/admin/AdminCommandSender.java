@@ -24,16 +24,20 @@ import java.util.function.BiFunction;
  * Sends admin commands to the orchestrator and converts its replies for the API. A command is a request that has a rule
  * in {@link AdminRules}. Thread-safe.
  *
- * @param orchestrator as {@link io.aitta.orchestrator.OrchestratorClient#submit}, whose stage never fails
+ * @param orchestrator submits a command with a deadline, like {@link io.aitta.orchestrator.OrchestratorClient#submit}.
+ *     The returned stage never fails
  */
 record AdminCommandSender(
         TopologyView view, BiFunction<Message, Long, CompletionStage<OrchestratorReply>> orchestrator) {
-    /** As for a body by HTTP. The cluster port would drop a much larger message without a response. */
+    /**
+     * The maximum size of an admin command, which is also the limit for a JSON body at the HTTP port. The cluster port
+     * would drop a much larger message without a response.
+     */
     private static final int MAX_COMMAND_BYTES = 64 << 10;
 
     /**
-     * The reasons for which {@code _meta} rejects the write of a new topology. Clients get NO_ORCHESTRATOR instead,
-     * because in other requests these reasons are about the client's own table.
+     * The errors with which the table {@code _meta} can reject the write of a new topology. They are reported as
+     * NO_ORCHESTRATOR, because a client would otherwise think that its own table has the problem.
      */
     private static final Set<ErrorReason> CANNOT_WRITE = Set.of(
             ErrorReason.NO_PRIMARY,
@@ -44,10 +48,11 @@ record AdminCommandSender(
             ErrorReason.STOPPING);
 
     /**
-     * Rejects a command that can never be valid, even while there is no orchestrator. Whether it is valid now is left
-     * to the orchestrator, because this node's topology may be outdated.
+     * Rejects a command that is invalid whatever the state of the cluster, such as one with a malformed name. This
+     * check needs no orchestrator. Checks that depend on the current topology are left to the orchestrator, because
+     * this node's copy may be outdated.
      *
-     * @throws ApiException with the invalid field
+     * @throws ApiException naming the invalid field
      */
     void check(Message command) {
         AdminRules.invalidField(view.current(), command).ifPresent(rejection -> {
@@ -55,14 +60,21 @@ record AdminCommandSender(
         });
     }
 
-    /** @throws ApiException if the orchestrator would reject the command for this topology */
+    /**
+     * Evaluates a command against a topology without changing anything.
+     *
+     * @throws ApiException if the orchestrator would reject the command for this topology
+     */
     static void dryRun(Topology topology, Message command, Set<NodeId> up) {
         if (TopologyState.decide(topology, new ByAdmin(command, up)) instanceof Decision.Rejected no) {
             throw rejected(no.rejection());
         }
     }
 
-    /** Calls {@link #check} first. The stage fails with {@link ApiException} unless the command succeeds. */
+    /**
+     * Validates a command with {@link #check} and sends it to the orchestrator. The stage fails with
+     * {@link ApiException} unless the command succeeds.
+     */
     CompletionStage<OrchestratorReply.Done> send(Message command, Call call) {
         if (command.getSerializedSize() > MAX_COMMAND_BYTES) {
             throw ApiException.of(
@@ -73,7 +85,7 @@ record AdminCommandSender(
         return orchestrator.apply(command, call.deadlineNanos()).thenApply(response -> done(response, call));
     }
 
-    /** Like {@link #send}, for a change whose response is only the new epoch. */
+    /** Like {@link #send}, for a command whose response contains only the new topology epoch. */
     CompletionStage<ChangeResponse> change(Message command, Call call) {
         return send(command, call)
                 .thenApply(done ->
@@ -94,7 +106,8 @@ record AdminCommandSender(
         ErrorReason reason =
                 CANNOT_WRITE.contains(rejection.reason()) ? ErrorReason.NO_ORCHESTRATOR : rejection.reason();
         if (reason == ErrorReason.PARTITION_NOT_FOUND) {
-            // Unlike for a key request, this is not retryable.
+            // For a key request this reason is retryable. For an admin command it is a permanent error, so it gets the
+            // code NOT_FOUND.
             return new ApiException(Code.NOT_FOUND, reason, rejection.message(), rejection.field(), 0, Map.of());
         }
         return rejection

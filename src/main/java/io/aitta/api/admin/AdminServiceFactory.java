@@ -32,8 +32,8 @@ import java.util.function.Supplier;
  *
  * @param messages the topology of {@code view} in the form that clients get
  * @param slowThreshold requests that take at least this long count as slow
- * @param continuousBackup receives the end of the log, in Unix milliseconds, when a continuous backup reports
- *     to this node
+ * @param continuousBackup is called when a continuous backup reports its progress to this node. The argument is the
+ *     time, in Unix milliseconds, up to which the backup has all writes
  */
 public record AdminServiceFactory(
         TopologyView view,
@@ -47,7 +47,10 @@ public record AdminServiceFactory(
         SplitPolicy.Settings splits,
         LongConsumer continuousBackup) {
     /**
-     * @param orchestrator completed when the node has joined a cluster; requests that need the orchestrator wait for it
+     * Returns a factory that creates the Admin service for each call.
+     *
+     * @param orchestrator completes when the node has joined a cluster. Requests that need the orchestrator wait until
+     *     then
      */
     public Function<Call, Admin> create(CompletionStage<OrchestratorClient> orchestrator, RegionFailover failover) {
         return create(

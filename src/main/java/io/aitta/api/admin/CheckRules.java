@@ -70,32 +70,47 @@ final class CheckRules {
     /** The maximum lag in log entries of a healthy replica. Under load, every replica lags a little. */
     static final long MAX_LAG = 1_000;
 
-    /** The maximum lag of a healthy learner. Its lag in entries says little, because it grows with distance and load. */
+    /**
+     * The maximum lag of a healthy learner, as a time. A lag in log entries would say little about a learner, because
+     * that number grows with distance and load.
+     */
     static final long MAX_LEARNER_LAG_MILLIS = 10_000;
 
-    /** How long an expired key may wait for its removal. Enough for a million keys that expire at once. */
+    /**
+     * How long an expired key may wait for its removal before that is a finding. This is enough time to remove a
+     * million keys that expire at once.
+     */
     static final long MAX_EXPIRY_LAG_MILLIS = 30_000;
 
     /** The tolerated clock skew. It matters because expiry uses the primary's clock, and the primary can change. */
     static final long MAX_CLOCK_DIFFERENCE_MILLIS = 500;
 
-    /** Beyond this skew, a node rejects sessions whose start time came from another node's clock. */
+    /** The clock skew beyond which a node rejects write sessions whose start time came from another node's clock. */
     static final long CRITICAL_CLOCK_DIFFERENCE_MILLIS = 60_000;
 
-    /** A daily backup may be two hours late. The alert in deploy/prometheus has the same limit. */
+    /**
+     * The age at which the last backup is reported as overdue: a daily backup may be two hours late. The alert in
+     * deploy/prometheus has the same limit.
+     */
     static final Duration MAX_BACKUP_AGE = Duration.ofHours(26);
 
-    /** The topology records the progress of a continuous backup every 10 minutes. */
+    /** The age at which a continuous backup is reported as stalled. It records its progress every 10 minutes. */
     static final Duration MAX_CONTINUOUS_BACKUP_AGE = Duration.ofMinutes(15);
 
     private static final long MIB = 1 << 20;
     private static final double LOW_DISK = 0.05;
     private static final int SUGGESTED_SEEDS = 3;
 
-    /** More than all shares of the heap together. The alert in deploy/prometheus has the same limit. */
+    /**
+     * The fraction of the heap that may stay in use after garbage collection. It is higher than the sum of all budgeted
+     * heap shares. The alert in deploy/prometheus has the same limit.
+     */
     private static final double FULL_HEAP = 0.9;
 
-    /** The share of a node's binlog retention that known readers may need. The alert in deploy/prometheus has the same limit. */
+    /**
+     * The fraction of a node's binlog retention budget that known readers, such as lagging replicas and backups, may
+     * need before that is a finding. The alert in deploy/prometheus has the same limit.
+     */
     private static final double FULL_RETENTION = 0.8;
 
     /** How long a move may wait for a known reason, such as a node that restarts, before it counts as a problem. */
@@ -105,8 +120,8 @@ final class CheckRules {
      * The observed state of the cluster.
      *
      * @param nodes the nodes with their states, as this node sees them
-     * @param orchestrator the node on which it runs
-     * @param faults of the nodes that are unhealthy
+     * @param orchestrator the node on which the orchestrator runs; empty if unknown
+     * @param faults the fault of each unhealthy node
      * @param partitions the partitions with their live state
      * @param planned the orchestrator's status
      */
@@ -121,7 +136,10 @@ final class CheckRules {
             OrchestratorReply.Status planned,
             SplitPolicy.Settings splits,
             long nowMillis) {
-        /** A node whose disk hangs may not respond, but its heartbeats arrive. */
+        /**
+         * Whether this node is in contact with the given one. A node with a hung disk counts even if it sent no report,
+         * because its heartbeats still arrive.
+         */
         boolean isReached(NodeId node) {
             return reports.node(node).isPresent()
                     || faults.containsKey(node) && faults.get(node).kind() == Fault.Kind.DISK_HUNG;
@@ -135,7 +153,7 @@ final class CheckRules {
                     .collect(Collectors.toSet());
         }
 
-        /** Of the nodes that responded. */
+        /** The vitals of all nodes that responded. */
         List<NodeVitals> vitals() {
             return reports.nodes().values().stream().map(NodeReport::getVitals).toList();
         }
@@ -153,7 +171,7 @@ final class CheckRules {
         return new CheckRules(cluster).run(true);
     }
 
-    /** The findings that must be over before any one node can be stopped. */
+    /** The findings that must be resolved before a node can safely be stopped, as in a rolling restart. */
     static List<CheckFinding> beforeRestart(ClusterState cluster) {
         return new CheckRules(cluster).run(false);
     }
@@ -174,7 +192,7 @@ final class CheckRules {
         return findings.stream().map(CheckFinding.Builder::build).toList();
     }
 
-    /** The rules of a settled cluster. {@code aitta wait-healthy} waits until they find nothing. */
+    /** Applies the rules that a settled cluster passes. {@code aitta wait-healthy} waits until they find nothing. */
     private void settled() {
         cluster.nodes().stream().filter(this::affectsReplicas).forEach(this::node);
         orchestrator();
@@ -202,7 +220,10 @@ final class CheckRules {
         cluster.topology().lastBackup().ifPresent(this::backup);
     }
 
-    /** Reports only the findings that the reachable nodes have about themselves. */
+    /**
+     * Reports that this node cannot reach a majority. Beyond that, it reports only the faults that the reachable nodes
+     * have found in themselves, because the state of the other nodes is unknown.
+     */
     private void minority(MinorityView view) {
         add(
                 CHECK_VERDICT_CRITICAL,
@@ -236,13 +257,13 @@ final class CheckRules {
     private void state(Node node, boolean hasResponded) {
         String id = node.getId();
         switch (node.getState()) {
-            case NODE_STATE_DOWN -> about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, away(node, "is down"));
+            case NODE_STATE_DOWN -> about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, describeAbsence(node, "is down"));
             case NODE_STATE_UNREACHABLE ->
-                about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, away(node, "cannot be reached"));
+                about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, describeAbsence(node, "cannot be reached"));
             case NODE_STATE_JOINING -> about(CHECK_VERDICT_HEALTHY, CHECK_KIND_NODE, id, "is joining");
             default -> {
                 if (!hasResponded) {
-                    about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, away(node, "is up and does not respond"));
+                    about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, describeAbsence(node, "is up and does not respond"));
                 }
             }
         }
@@ -268,7 +289,10 @@ final class CheckRules {
         }
     }
 
-    /** This leaves the verdict alone, because the node still rejoins if another node runs and reaches it. */
+    /**
+     * Reports a node whose seeds include no other node of the cluster. The verdict stays healthy, because the node can
+     * still rejoin as long as another running node contacts it.
+     */
     private void seeds(NodeId node, NodeReport report) {
         List<String> others = cluster.topology().nodes().stream()
                 .filter(other -> !other.id().equals(node) && other.hasAddress() && !other.isDeclaredLost())
@@ -299,7 +323,7 @@ final class CheckRules {
                 "is being drained" + stranded);
     }
 
-    private static String away(Node node, String how) {
+    private static String describeAbsence(Node node, String how) {
         int replicas = node.getPrimaries() + node.getSecondaries() + node.getLearners();
         return how + (node.getLost() ? " and declared lost" : "") + "; it holds " + replicas
                 + (replicas == 1 ? " replica" : " replicas");
@@ -321,7 +345,8 @@ final class CheckRules {
     }
 
     private void lowDisk(String node, DiskSpace disk) {
-        // On a small disk, as much again as the reserve could be all of it.
+        // Warn when less than twice the reserve is free. On a small disk, twice the reserve could be the whole disk, so
+        // the margin is capped at a quarter of the usable space.
         long margin = Math.min(disk.getReserveBytes(), (disk.getTotalBytes() - disk.getReserveBytes()) / 4);
         if (!disk.getFull()
                 && disk.getFreeBytes() < Math.max(disk.getReserveBytes() + margin, LOW_DISK * disk.getTotalBytes())) {
@@ -350,14 +375,17 @@ final class CheckRules {
                 disk.getPath());
     }
 
-    /** A node whose own certificate has expired cannot connect after a restart, so that is more than advice. */
+    /**
+     * Reports certificates that are due for renewal. A node whose own certificate has expired cannot reconnect after a
+     * restart, so that finding is critical and is reported even without {@code withAdvice}.
+     */
     private void certificates(NodeVitals vitals, boolean withAdvice) {
         var reported = new HashSet<String>();
         for (CertificateExpiry certificate : vitals.getCertificatesList()) {
             boolean isAuthority = certificate.getUse().equals("node-ca");
             boolean hasExpired = certificate.getNotAfterMillis() < cluster.nowMillis();
             boolean isCritical = hasExpired && !isAuthority;
-            // One file often serves both clients and nodes.
+            // Report each file once: the same certificate often serves both clients and other nodes.
             if (certificate.getRenewalDue() && (isCritical || withAdvice) && reported.add(certificate.getFile())) {
                 about(
                         isCritical ? CHECK_VERDICT_CRITICAL : CHECK_VERDICT_DEGRADED,
@@ -396,13 +424,13 @@ final class CheckRules {
         if (ahead.size() < 2) {
             return;
         }
-        long middle = ahead.get((ahead.size() - 1) / 2);
+        long median = ahead.get((ahead.size() - 1) / 2);
         for (NodeVitals vitals : cluster.vitals()) {
-            long difference = vitals.getClockAheadMillis() - middle;
-            long surely = Math.abs(difference) - vitals.getClockUncertaintyMillis();
-            if (surely > MAX_CLOCK_DIFFERENCE_MILLIS) {
+            long difference = vitals.getClockAheadMillis() - median;
+            long minSkewMillis = Math.abs(difference) - vitals.getClockUncertaintyMillis();
+            if (minSkewMillis > MAX_CLOCK_DIFFERENCE_MILLIS) {
                 about(
-                        surely > CRITICAL_CLOCK_DIFFERENCE_MILLIS ? CHECK_VERDICT_CRITICAL : CHECK_VERDICT_DEGRADED,
+                        minSkewMillis > CRITICAL_CLOCK_DIFFERENCE_MILLIS ? CHECK_VERDICT_CRITICAL : CHECK_VERDICT_DEGRADED,
                         CHECK_KIND_CLOCK,
                         vitals.getNode(),
                         "has a clock that is " + Math.abs(difference) + " ms "
@@ -434,7 +462,10 @@ final class CheckRules {
         }
     }
 
-    /** Otherwise an upgrade could be finalized by the release that a node ran before its restart. */
+    /**
+     * Reports a node that runs another release than the topology has recorded for it. Until the node has registered its
+     * new release, finalizing an upgrade would be decided by the release that it ran before its restart.
+     */
     private void registration(NodeVitals vitals) {
         cluster.topology()
                 .node(new NodeId(vitals.getNode()))
@@ -488,7 +519,7 @@ final class CheckRules {
     // ---- partitions ---------------------------------------------------------------------------------------------
 
     private void partition(Partition partition) {
-        long primaries = with(partition, Role.ROLE_PRIMARY);
+        long primaries = countReplicas(partition, Role.ROLE_PRIMARY);
         switch (partition.getState()) {
             case PARTITION_STATE_NO_PRIMARY -> noPrimary(partition);
             case PARTITION_STATE_UNSPECIFIED ->
@@ -502,9 +533,9 @@ final class CheckRules {
                 about(CHECK_VERDICT_DEGRADED, partition, "slows down writes so that a replica can catch up");
             default -> {}
         }
-        long voters = primaries + with(partition, Role.ROLE_SECONDARY);
-        // One replica is enough in a single-node cluster. Its tables ask for more only in case the cluster grows,
-        // which it does as soon as another node is joining.
+        long voters = primaries + countReplicas(partition, Role.ROLE_SECONDARY);
+        // A single-node cluster is healthy with one replica: its tables want more only in case the cluster grows. The
+        // missing voters are reported as soon as a second node is joining.
         if (voters < partition.getReplicasWanted() && cluster.nodes().size() > 1) {
             about(
                     CHECK_VERDICT_DEGRADED,
@@ -525,7 +556,8 @@ final class CheckRules {
                     partition,
                     "has lost all its replicas. Drop the table, and restore it from a backup (docs/RECOVERY.md)");
         } else if (partition.hasParent() && partition.getTerm() == 0) {
-            // The store's flush can outlast the recheck. If the nodes are down, the parent is critical.
+            // A partition that is being split off has no primary until the store has flushed, which can take longer
+            // than the pause before the second check. If its nodes are down, its parent has a critical finding.
             about(CHECK_VERDICT_DEGRADED, partition, "has not started yet: its requests wait for the split");
         } else if (isMeta(partition)) {
             about(CHECK_VERDICT_CRITICAL, partition, "has no primary: the topology cannot be changed");
@@ -534,7 +566,7 @@ final class CheckRules {
         }
     }
 
-    /** These findings leave the verdict alone, because no data is at risk. */
+    /** Reports splits that are in progress or advisable. The verdict stays healthy, because no data is at risk. */
     private void splits(TableInfo table) {
         if (table.awaitsSplits()) {
             add(
@@ -611,7 +643,10 @@ final class CheckRules {
         });
     }
 
-    /** This leaves the verdict alone, because no data is at risk. */
+    /**
+     * Reports a node whose binlog readers need most of its retention budget. The verdict stays healthy, because no data
+     * is at risk.
+     */
     private void retention(NodeId node, NodeReport report) {
         var retention = report.getRetention();
         if (retention.getNeededBytes() > FULL_RETENTION * retention.getBudgetBytes()) {
@@ -627,7 +662,10 @@ final class CheckRules {
         }
     }
 
-    /** This leaves the verdict alone, because the schedule is not known here. */
+    /**
+     * Reports an overdue backup. The verdict stays healthy, because the cluster does not know how often the operator
+     * means to back up.
+     */
     private void backup(RecordBackupRequest last) {
         var age = Duration.ofMillis(cluster.nowMillis() - last.getStartedMillis());
         if (last.getContinuous() && age.compareTo(MAX_CONTINUOUS_BACKUP_AGE) > 0) {
@@ -646,7 +684,7 @@ final class CheckRules {
         }
     }
 
-    private static long with(Partition partition, Role role) {
+    private static long countReplicas(Partition partition, Role role) {
         return partition.getReplicasList().stream()
                 .filter(replica -> replica.getRole() == role)
                 .count();

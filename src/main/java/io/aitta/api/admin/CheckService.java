@@ -46,8 +46,8 @@ record CheckService(
         long deadlineNanos = call.deadlineNanos();
         return observe(deadlineNanos).thenCompose(first -> {
             if (request.getBeforeRestart()) {
-                // A second look would drop a problem that has only changed its kind, such as an election that a lag
-                // follows.
+                // Skip the second check, which keeps only the findings that both checks share. It would miss a problem
+                // that has changed its kind in between, such as an election followed by a lagging replica.
                 return CompletableFuture.completedFuture(response(first, CheckRules.beforeRestart(first)));
             }
             var found = CheckRules.findings(first);
@@ -56,7 +56,7 @@ record CheckService(
                 return CompletableFuture.completedFuture(response(first, found));
             }
             return later(() -> observe(deadlineNanos))
-                    .thenApply(second -> response(second, lasting(found, CheckRules.findings(second))));
+                    .thenApply(second -> response(second, persistentFindings(found, CheckRules.findings(second))));
         });
     }
 
@@ -82,7 +82,8 @@ record CheckService(
                                 faults(topology),
                                 LivePartition.all(topology, partitions, reports),
                                 reports,
-                                // From the newest topology, because a planned move may have begun meanwhile.
+                                // Read the moves from the newest topology, because a planned move may have begun since
+                                // the nodes were queried.
                                 view.current().moves().inProgress().stream()
                                         .map(move -> MigrationEncoder.of(move, reports))
                                         .toList(),
@@ -104,23 +105,23 @@ record CheckService(
         return finding.getSeverity() != CheckVerdict.CHECK_VERDICT_HEALTHY;
     }
 
-    private record About(int kind, String node, String table, int partition) {
-        static About of(CheckFinding finding) {
-            return new About(finding.getKindValue(), finding.getNode(), finding.getTable(), finding.getPartition());
+    private record FindingKey(int kind, String node, String table, int partition) {
+        static FindingKey of(CheckFinding finding) {
+            return new FindingKey(finding.getKindValue(), finding.getNode(), finding.getTable(), finding.getPartition());
         }
     }
 
-    private static List<CheckFinding> lasting(List<CheckFinding> before, List<CheckFinding> now) {
-        // A minority's findings cannot be compared with a majority's: none would be left, and the verdict would be
-        // healthy.
+    private static List<CheckFinding> persistentFindings(List<CheckFinding> before, List<CheckFinding> now) {
+        // The findings of a check from a minority have nothing in common with those of a normal check. Keeping only the
+        // shared ones would leave none, and the verdict would wrongly be healthy.
         if (Stream.concat(before.stream(), now.stream())
                 .anyMatch(finding -> finding.getKind() == CheckKind.CHECK_KIND_MINORITY)) {
             return now;
         }
-        var problems = new HashSet<About>();
-        before.stream().filter(CheckService::isProblem).map(About::of).forEach(problems::add);
+        var problems = new HashSet<FindingKey>();
+        before.stream().filter(CheckService::isProblem).map(FindingKey::of).forEach(problems::add);
         return now.stream()
-                .filter(finding -> !isProblem(finding) || problems.contains(About.of(finding)))
+                .filter(finding -> !isProblem(finding) || problems.contains(FindingKey.of(finding)))
                 .toList();
     }
 

@@ -33,9 +33,9 @@ import java.util.function.ToLongFunction;
 /**
  * Computes the response to {@code GetInfo} from the nodes' reports. Immutable.
  *
- * @param onlyTable empty: all tables
- * @param partitions the partitions of these tables, with their live state
- * @param loads the reports of the nodes that responded
+ * @param onlyTable the table to report on; empty for all tables
+ * @param partitions the partitions of the selected tables, with their live state
+ * @param loads the load reports of the nodes that responded
  */
 record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, LoadReport> loads) {
     Traffic traffic() {
@@ -127,8 +127,8 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
     }
 
     /**
-     * Combines the histories of several nodes, the oldest sample first. Nodes sample at different times, so each step
-     * takes from each node the sample that is nearest to it.
+     * Combines the histories of several nodes, the oldest sample first. Nodes sample at different times, so each point
+     * of the result combines each node's sample that is nearest in time.
      */
     static List<LoadSample> history(Map<NodeId, List<NodeSample>> byNode) {
         long step = LoadHistory.INTERVAL.toMillis();
@@ -162,7 +162,9 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
                 .toList());
     }
 
-    /** Adds up the traffic of several nodes. The rates of each node are computed for its own window. */
+    /**
+     * Adds up the traffic of several nodes. Each node's counts are divided by the length of its own sampling window.
+     */
     private static Traffic traffic(List<TableTraffic> counted) {
         long[] reads = byBucket(counted, TableTraffic::getReadsList);
         long[] writes = byBucket(counted, TableTraffic::getWritesList);

@@ -37,7 +37,7 @@ import java.util.concurrent.CompletionStage;
 record InfoService(TopologyView view, TopologySource messages, LiveStateCollector live, Duration slowThreshold) {
     private static final int DEFAULT_SLOW_LIMIT = 100;
 
-    /** This many slow requests fit into a message between nodes. */
+    /** The maximum number of slow requests that a client may ask for. This many fit into one message between nodes. */
     private static final int MAX_SLOW = 1_000;
 
     CompletionStage<GetInfoResponse> getInfo(GetInfoRequest request, Call call) {
@@ -83,7 +83,10 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
         });
     }
 
-    /** @throws ApiException if there is no such table or node; an empty name stands for all */
+    /**
+     * @throws ApiException if the table or the node does not exist. An empty name means all tables or all nodes, and is
+     *     always valid
+     */
     private void checkNames(String table, String node) {
         var now = messages.current();
         if (!table.isEmpty()) {
@@ -94,7 +97,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
         }
     }
 
-    /** @param wanted empty: all */
+    /** @param wanted the id of one node; empty for all nodes */
     private List<Node> nodes(String wanted) {
         return messages.current().getNodesList().stream()
                 .filter(node -> wanted.isEmpty() || node.getId().equals(wanted))

@@ -37,7 +37,7 @@ final class LivePartition {
     static List<Partition> on(NodeId node, Topology topology, LiveStateCollector.Reports reports) {
         var moves = topology.moves().byPartition();
         return topology.partitionsOn(node).stream()
-                .map(info -> ofOne(info, PublicTopology.partition(topology, info, moves), node, reports))
+                .map(info -> ofSingleReplica(info, PublicTopology.partition(topology, info, moves), node, reports))
                 .toList();
     }
 
@@ -52,7 +52,7 @@ final class LivePartition {
         });
         if (isInMinority
                 && message.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY
-                && isMostlyUnseen(info, reports)) {
+                && isMajorityUnreported(info, reports)) {
             message.setState(PartitionState.PARTITION_STATE_UNSPECIFIED);
         }
         primary.ifPresent(there -> message.setTerm(
@@ -76,7 +76,7 @@ final class LivePartition {
     }
 
     /** Whether the voters that have not reported are enough to elect a primary among themselves. */
-    private static boolean isMostlyUnseen(PartitionInfo info, LiveStateCollector.Reports reports) {
+    private static boolean isMajorityUnreported(PartitionInfo info, LiveStateCollector.Reports reports) {
         long unseen = info.voters().stream()
                 .filter(voter -> reports.node(voter).isEmpty())
                 .count();
@@ -98,7 +98,7 @@ final class LivePartition {
     }
 
     /** Like {@link #of}, but with the state of a single replica. The state of the partition as a whole is not known. */
-    private static Partition ofOne(
+    private static Partition ofSingleReplica(
             PartitionInfo info, Partition plain, NodeId only, LiveStateCollector.Reports reports) {
         var message = plain.toBuilder();
         for (Replica.Builder replica : message.getReplicasBuilderList()) {
@@ -136,12 +136,15 @@ final class LivePartition {
                             ? PartitionState.PARTITION_STATE_SLOWDOWN
                             : PartitionState.PARTITION_STATE_ACTIVE;
         }
-        // A node that is up but has sent no report may have the primary.
+        // Without a known primary, the state is uncertain if a running voter has sent no report: it may be the primary.
         boolean maybe = info.voters().stream().anyMatch(reports::isSilent);
         return maybe ? PartitionState.PARTITION_STATE_UNSPECIFIED : PartitionState.PARTITION_STATE_NO_PRIMARY;
     }
 
-    /** Whether the primary has lost its majority. It keeps the role until the next request, but cannot serve any. */
+    /**
+     * Whether the primary cannot reach a majority of the voters. An idle primary notices this only at its next request,
+     * so it still reports itself as primary although it cannot serve.
+     */
     private static boolean lacksMajority(PartitionReport group) {
         var members = group.membership();
         return members.voters().stream().filter(group::isReachable).count() < members.majority();

@@ -41,7 +41,7 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
     /**
      * The reports of the nodes that responded.
      *
-     * @param groups the reports of the primaries on their groups, if they were requested
+     * @param groups each primary's report on its Raft group; empty unless these reports were requested
      * @param up the nodes that are up in this node's view
      */
     record Reports(
@@ -50,17 +50,17 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
             ClusterUsage usage,
             Set<NodeId> up,
             Predicate<NodeId> isConnected) {
-        /** Empty if the node did not respond. */
+        /** The report of a node; empty if the node did not respond. */
         Optional<NodeReport> node(NodeId node) {
             return Optional.ofNullable(nodes.get(node));
         }
 
-        /** Empty if the node did not respond, or has no such replica. */
+        /** A node's report on its replica of a partition; empty if the node did not respond, or has no such replica. */
         Optional<ReplicaReport> replica(PartitionId partition, NodeId node) {
             return node(node).map(report -> report.getReplicasMap().get(partition.toString()));
         }
 
-        /** Empty if no primary has responded. */
+        /** The primary's report on a partition's Raft group; empty if no primary has responded. */
         Optional<PartitionReport> group(PartitionId partition) {
             return Optional.ofNullable(groups.get(partition));
         }
@@ -70,8 +70,8 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
         }
 
         /**
-         * Whether a node has sent no report although it is running. A node that is not up may still vote, or be
-         * primary.
+         * Whether a node has sent no report although it is running. A node counts as running if it is up or merely
+         * connected, because a connected node can vote and be primary even while Pekko Cluster does not list it as up.
          */
         boolean isSilent(NodeId node) {
             return (up.contains(node) || isConnected.test(node)) && !nodes.containsKey(node);
@@ -83,7 +83,11 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
         return ofGroups(byNode(partitions).keySet(), partitions, deadlineNanos);
     }
 
-    /** @param nodes those that are asked, even if they hold none of the partitions */
+    /**
+     * Like {@link #ofGroups(Collection, long)}, with an explicit list of nodes.
+     *
+     * @param nodes the nodes to query, even if they hold none of the partitions
+     */
     CompletionStage<Reports> ofGroups(
             Collection<NodeId> nodes, Collection<PartitionInfo> partitions, long deadlineNanos) {
         var held = byNode(partitions);
@@ -98,7 +102,10 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
                 .thenCombine(CompletableFuture.allOf(asked), (reported, all) -> reports(reported, groups));
     }
 
-    /** Asks these nodes for the parts of {@code query}, their usage, and their replicas of these partitions. */
+    /**
+     * Asks the given nodes for the information that {@code query} selects, for their resource usage, and for the state
+     * of their replicas of the given partitions.
+     */
     CompletionStage<Reports> ofNodes(
             Collection<NodeId> nodes, NodeQuery query, Collection<PartitionInfo> partitions, long deadlineNanos) {
         return statuses(nodes, byNode(partitions), query, deadlineNanos)
@@ -135,7 +142,10 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
         return health.of(node) == ClusterHealth.NodeState.DOWN;
     }
 
-    /** Nodes that do not respond in time are not listed in the result. */
+    /**
+     * Asks the nodes that are up for their disk capacity. Nodes that do not respond in time are missing from the
+     * result.
+     */
     CompletionStage<DiskCapacity> diskCapacity(long deadlineNanos) {
         return agents.usage(health.up(), limit(deadlineNanos)).thenApply(ClusterUsage::disks);
     }

@@ -14,8 +14,8 @@ import io.aitta.topology.reconciler.PartitionReport;
 import java.util.Optional;
 
 /**
- * Adds the progress to the message of a move. It is not stored anywhere. It is derived from the group's membership
- * and from the report of the node that receives the replica.
+ * Converts a replica move to the API's {@code Migration} message, with its phase and progress. Progress is not stored
+ * anywhere: it is derived from the Raft group's membership and from the report of the node that receives the replica.
  */
 final class MigrationEncoder {
     /** The progress reported when the snapshot transfer completes. The remainder is for catching up. */
@@ -159,7 +159,7 @@ final class MigrationEncoder {
         return obstacle(move, report.get());
     }
 
-    /** Why the next step must wait; empty if the step is in progress, which the phase shows. */
+    /** Explains why the move's next step cannot start. Empty while a step is running, which the phase already shows. */
     private static String obstacle(Move move, PartitionReport group) {
         boolean isProgressing = group.transferring()
                 || !group.settled()

@@ -17,7 +17,10 @@ import java.util.stream.Collectors;
 record MinorityView(List<NodeId> reached, List<NodeId> unreached) {
     private static final int MAX_NAMED = 10;
 
-    /** Empty if a majority is reached. Distant nodes, and those that an operator has declared lost, do not count. */
+    /**
+     * Returns the view if the reachable nodes are not a majority, and empty otherwise. Nodes that an operator has
+     * declared lost do not count, and neither do {@linkplain Regions#distantNodes distant nodes}.
+     */
     static Optional<MinorityView> of(Topology topology, Predicate<NodeId> isReached) {
         var nodes = topology.nodes().stream()
                 .filter(node -> !node.lost())
@@ -34,7 +37,7 @@ record MinorityView(List<NodeId> reached, List<NodeId> unreached) {
                 : Optional.of(new MinorityView(nodes.get(true), nodes.get(false)));
     }
 
-    /** For operators: what is known, and what to do. */
+    /** A message for operators that names the unreachable nodes and says what to do. */
     String warning() {
         return "the node that was asked reaches only " + reached.size() + " of " + (reached.size() + unreached.size())
                 + " nodes, and not " + names(unreached) + ". Either it is cut off from them, or they are down: ask one"

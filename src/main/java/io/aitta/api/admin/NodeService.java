@@ -60,8 +60,8 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
      * Returns the most recently removed nodes, the newest last. A node is omitted if a node in {@code now} has its id.
      */
     static List<Node> removedNodes(Topology topology, io.aitta.proto.v1.Topology now) {
-        // The topology lists removed data directories. Several of them may have had the same node id, and a present
-        // node may have it too.
+        // The topology lists removed data directories, not node ids. One id can appear several times in that list, and
+        // may also belong to a current node.
         var removed = new LinkedHashSet<String>();
         for (RemovedNodeRecord node : topology.removed()) {
             removed.remove(node.getNode());

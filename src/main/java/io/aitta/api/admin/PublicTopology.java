@@ -14,11 +14,16 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 
-/** The topology as clients get it: its messages, with the counts and references that follow from the rest of it. */
+/**
+ * Converts the topology to the message that clients get, adding derived fields such as the number of primaries on each
+ * node and the move in progress for each partition.
+ */
 final class PublicTopology {
     private PublicTopology() {}
 
-    /** Without the states of nodes, which the topology does not have. */
+    /**
+     * Converts a whole topology. The states of the nodes (up or down) are left unset, because they are not part of it.
+     */
     static io.aitta.proto.v1.Topology.Builder of(Topology topology) {
         var message = io.aitta.proto.v1.Topology.newBuilder()
                 .setEpoch(topology.epoch().value())
@@ -46,7 +51,7 @@ final class PublicTopology {
         return message;
     }
 
-    /** @param moves those in progress */
+    /** @param moves the moves in progress, by partition */
     static Partition partition(Topology topology, PartitionInfo partition, Map<PartitionId, Move> moves) {
         TableInfo table = topology.table(partition.id().table()).orElseThrow();
         Move move = moves.get(partition.id());

@@ -19,7 +19,10 @@ import java.util.function.Predicate;
 
 /** The rules of {@code aitta check} for the zones of voters, primaries and learners. There is one finding for each table. */
 record RegionChecks(CheckRules.ClusterState cluster) {
-    /** What the cluster is about to change by itself. {@code aitta wait-healthy} waits for it. */
+    /**
+     * The findings that the cluster is about to resolve by itself. {@code aitta wait-healthy} waits until there are
+     * none.
+     */
     List<CheckFinding.Builder> unsettled() {
         var findings = new ArrayList<CheckFinding.Builder>();
         Set<NodeId> up = cluster.up();
@@ -40,7 +43,7 @@ record RegionChecks(CheckRules.ClusterState cluster) {
         return findings;
     }
 
-    /** What stays as it is until an operator adds nodes, or changes the zones. */
+    /** The findings that persist until an operator adds nodes or changes the zones. */
     List<CheckFinding.Builder> advice() {
         var findings = new ArrayList<CheckFinding.Builder>();
         for (TableInfo table : placedTables()) {
@@ -105,7 +108,9 @@ record RegionChecks(CheckRules.ClusterState cluster) {
                 .count();
     }
 
-    /** A voter in a zone of learners serves as well as one of them. */
+    /**
+     * Reports learner zones in which some partitions have no replica. A voter in such a zone is as good as a learner.
+     */
     private void learners(TableInfo table, List<CheckFinding.Builder> findings) {
         table.learners()
                 .keySet()
@@ -123,7 +128,9 @@ record RegionChecks(CheckRules.ClusterState cluster) {
                                                                 + " being added, start a node there, or remove the learners with 'aitta region place'"))));
     }
 
-    /** Such as "3 partitions"; empty if none meets the condition. */
+    /**
+     * Counts the table's partitions that meet the condition, as text such as "3 partitions"; empty if there are none.
+     */
     private Optional<String> count(TableInfo table, Predicate<PartitionInfo> condition) {
         long count = cluster.topology().partitionsOf(table.name()).stream()
                 .filter(condition)

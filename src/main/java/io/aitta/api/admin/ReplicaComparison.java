@@ -54,8 +54,11 @@ record ReplicaComparison(
 
     private static final Digest SILENT = Digest.failed("its node does not respond");
 
-    /** Writing the marker can use up the time of the first request, so silence counts only in later ones. */
-    private static final Digest NOT_YET = new Digest(Digest.State.WAITING, 0, 0, null, "");
+    /**
+     * Stands in for a node that does not respond during the first request of a comparison. Writing the marker can use
+     * up that request's time, so a node is reported as {@link #SILENT} only in later requests.
+     */
+    private static final Digest PENDING = new Digest(Digest.State.WAITING, 0, 0, null, "");
 
     CompletionStage<CompareReplicasResponse> compareReplicas(CompareReplicasRequest request, Call call) {
         var partition = ReplicaService.partition(view.current(), messages, request.getTable(), request.getPartition());
@@ -73,7 +76,10 @@ record ReplicaComparison(
                 : await(partition, begun, SILENT, deadline);
     }
 
-    /** The replicas of a child do not exist before its parent has split. A strong read waits for that. */
+    /**
+     * Waits until a partition that is being split off has started. Its replicas do not exist before the parent has
+     * split, and a strong read waits for exactly that.
+     */
     private CompletionStage<?> whenStarted(PartitionInfo partition, long deadlineNanos) {
         var query = new Query.Changes(Query.Changes.INDEX_ONLY, KeySpan.ALL, 0, false);
         return partition.splittingFrom().isEmpty()
@@ -94,7 +100,7 @@ record ReplicaComparison(
                                 System.nanoTime() + left(deadlineNanos) / 2)
                         .thenCompose(response -> response instanceof Rejection rejected
                                 ? CompletableFuture.completedFuture(notBegun(comparison, begun, rejected.message()))
-                                : await(partition, comparison, NOT_YET, deadlineNanos)));
+                                : await(partition, comparison, PENDING, deadlineNanos)));
     }
 
     private CompletionStage<CompareReplicasResponse> await(
@@ -163,8 +169,8 @@ record ReplicaComparison(
     }
 
     /**
-     * The digest that most replicas have. If several are equally frequent, the one of the first replica in the
-     * topology's list.
+     * The digest that most replicas have. A tie goes to the replica that comes first in the topology. Empty if no
+     * replica has finished its digest.
      */
     private static Optional<Digest> common(List<NodeDigest> digests) {
         Map<Digest, Integer> holders = new HashMap<>();

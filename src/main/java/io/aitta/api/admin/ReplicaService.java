@@ -63,7 +63,7 @@ record ReplicaService(
         TopologySource messages,
         LiveStateCollector live,
         Supplier<CompletionStage<OrchestratorReply.Status>> planned) {
-    /** Maximum partitions per live-state response. */
+    /** The maximum number of partitions whose live state one request may ask for. */
     static final int MAX_LIVE = 4_096;
 
     /** The response is sent this long before the deadline, so that it still reaches the client. */
@@ -130,7 +130,8 @@ record ReplicaService(
             TableService.table(messages.current(), request.getTable());
         }
         long epoch = view.current().epoch().value();
-        // The plan comes first. A move that it no longer has is then in the topology.
+        // Fetch the orchestrator's plan before reading the topology. A move that starts in between then appears in the
+        // topology, instead of being missed by both.
         return planned.get().thenCompose(waiting -> listMigrations(request, waiting, waiting.epoch() >= epoch, call));
     }
 
@@ -231,7 +232,11 @@ record ReplicaService(
         return move(request, request.getTable(), request.getPartition(), Optional.empty(), call);
     }
 
-    /** @param to the node that gets a replica */
+    /**
+     * Sends a command that moves, adds or removes a replica, after checking the target's disk space.
+     *
+     * @param to the node that receives a replica; empty if a replica is only removed
+     */
     private CompletionStage<MigrateResponse> move(
             Message command, String table, int partition, Optional<String> to, Call call) {
         commands.check(command);
@@ -249,7 +254,10 @@ record ReplicaService(
         });
     }
 
-    /** Checks a move against the nodes' disks, which the topology does not know. */
+    /**
+     * Rejects a move if the target node lacks the disk space. The orchestrator's rules cannot check this, because the
+     * topology has no disk usage.
+     */
     private void requireSpace(String table, int number, NodeId to, DiskCapacity capacity) {
         Topology topology = view.current();
         PartitionInfo partition = topology.partition(table, number).orElse(null);
@@ -299,7 +307,10 @@ record ReplicaService(
         });
     }
 
-    /** Checks a recovery against the replicas' own state, which the topology does not know. */
+    /**
+     * Rejects the recovery of a partition that has, or may have, a working primary. The orchestrator's rules cannot
+     * check this, because the topology does not have the live state of the replicas.
+     */
     private static void requireNoWorkingPrimary(PartitionInfo partition, LiveStateCollector.Reports reports) {
         reports.group(partition.id()).filter(PartitionReport::hasMajority).ifPresent(group -> {
             throw ApiException.of(
@@ -322,9 +333,10 @@ record ReplicaService(
     }
 
     /**
-     * Checks that the survivors have data, because the other replicas lose theirs.
+     * Returns the replicas to recover from, after checking that they have data: a recovery discards the data of all
+     * other replicas.
      *
-     * @param named empty: choose one
+     * @param named the survivors that the administrator has named; if empty, the best replica is chosen
      */
     private static List<NodeId> checkedSurvivors(
             List<NodeId> named, PartitionInfo partition, LiveStateCollector.Reports reports) {
@@ -348,7 +360,7 @@ record ReplicaService(
         return named.isEmpty() ? List.of(best) : named;
     }
 
-    /** False if the replica has failed, or still waits for its first snapshot. */
+    /** Whether a replica has usable data. It does not if it has failed, or is still waiting for its first snapshot. */
     private static boolean hasData(ReplicaReport report) {
         return !report.getState().getFailed()
                 && (report.getState().getLogIndex() > 0 || report.getRole() != Role.ROLE_LEARNER);

@@ -18,8 +18,9 @@ public final class TopologyDiff {
     private TopologyDiff() {}
 
     /**
-     * @param base in the same order as {@code now}: nodes by id, tables by name, partitions by table and number
-     * @return the changes, with {@code base_epoch}; all of {@code now} if the base has epoch 0 or is of another cluster
+     * @param base the older topology. Both must be sorted: nodes by id, tables by name, partitions by table and number
+     * @return the changes, with {@code base_epoch}; or the whole of {@code now} if {@code base} has epoch 0 or belongs
+     *     to another cluster
      */
     public static Topology between(Topology base, Topology now) {
         if (base.getEpoch() == 0 || !base.getClusterId().equals(now.getClusterId())) {
@@ -41,13 +42,13 @@ public final class TopologyDiff {
         }
         nodes.keySet().stream().sorted().forEach(changes::addRemovedNodes);
         Map<String, Table> tables = by(base.getTablesList(), Table::getName);
-        var made = new HashSet<String>();
+        var created = new HashSet<String>();
         for (Table table : now.getTablesList()) {
             Table before = tables.remove(table.getName());
             if (before == null || before.getCreatedEpoch() != table.getCreatedEpoch()) {
-                made.add(table.getName());
+                created.add(table.getName());
             }
-            if (before != null && made.contains(table.getName())) {
+            if (before != null && created.contains(table.getName())) {
                 changes.addRemovedTables(table.getName());
             }
             if (!table.equals(before)) {
@@ -55,20 +56,20 @@ public final class TopologyDiff {
             }
         }
         tables.keySet().stream().sorted().forEach(changes::addRemovedTables);
-        addPartitions(changes, base.getPartitionsList(), now.getPartitionsList(), made);
+        addPartitions(changes, base.getPartitionsList(), now.getPartitionsList(), created);
         return changes.build();
     }
 
     /** Adds the partitions that differ. Both lists have the same order, so one pass is enough. */
     private static void addPartitions(
-            Topology.Builder changes, List<Partition> base, List<Partition> now, HashSet<String> made) {
+            Topology.Builder changes, List<Partition> base, List<Partition> now, HashSet<String> created) {
         int at = 0;
         for (Partition partition : now) {
             while (at < base.size() && compare(base.get(at), partition) < 0) {
                 at++;
             }
             boolean same = at < base.size() && base.get(at).equals(partition);
-            if (!same || made.contains(partition.getTable())) {
+            if (!same || created.contains(partition.getTable())) {
                 changes.addPartitions(partition);
             }
         }

@@ -27,11 +27,12 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
 
     private volatile io.aitta.proto.v1.Topology current = io.aitta.proto.v1.Topology.getDefaultInstance();
 
-    // The partitions are converted once for each epoch, and not for each node that fails. Guarded by this.
+    // The last topology that was converted, and its message without node states. Caching them means that the partitions
+    // are converted once per topology epoch, not whenever a node fails. Guarded by this.
     private Topology converted;
     private io.aitta.proto.v1.Topology withoutStates;
 
-    /** For a node that was never relocated. */
+    /** Creates the cache for a node that was never relocated, and so has no old addresses to hide. */
     public TopologyMessageCache(TopologyView view, ClusterHealth health) {
         this(view, health, Set.of());
     }
@@ -96,7 +97,10 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
                 .orElse(node);
     }
 
-    /** Hides old endpoints, which would lead the clients of a cloned cluster to the original one. */
+    /**
+     * Removes a node's endpoints if they date from before this node was relocated. In a cluster that was started from
+     * copied disks, they would lead clients to the original cluster.
+     */
     private Node withoutOldEndpoints(Node node) {
         String address = node.getClusterEndpoint();
         boolean isOld = forgottenAddresses.contains(address)

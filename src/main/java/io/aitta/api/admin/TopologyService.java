@@ -21,14 +21,14 @@ import java.util.function.Function;
  * Reports the current topology, past ones, and the changes between them, from the history in {@code _meta}. The past
  * states of nodes (up or down) are not known. Thread-safe.
  *
- * @param past as {@link io.aitta.orchestrator.OrchestratorClient#topologyAt}
- * @param history as {@link io.aitta.orchestrator.OrchestratorClient#history}
+ * @param past reads the topology of an earlier epoch, like {@link io.aitta.orchestrator.OrchestratorClient#topologyAt}
+ * @param history reads the changes between two epochs, like {@link io.aitta.orchestrator.OrchestratorClient#history}
  */
 record TopologyService(
         TopologySource messages,
         Function<Epoch, CompletionStage<HistoryReply<Topology>>> past,
         BiFunction<Epoch, Epoch, CompletionStage<HistoryReply<List<TopologyHistory>>>> history) {
-    /** The maximum number of epochs whose changes are listed one by one. */
+    /** The maximum number of topology epochs whose changes a diff lists one by one. */
     private static final int MAX_EPOCHS_LISTED = 1_000;
 
     CompletionStage<io.aitta.proto.v1.Topology> getTopology(GetTopologyRequest request) {
@@ -53,7 +53,7 @@ record TopologyService(
                     "from_epoch",
                     "epoch " + from + " is after epoch " + asked + "; the earlier one comes first");
         }
-        // This node may be behind the epoch that the client has seen elsewhere.
+        // The client may have seen a newer topology epoch at another node than this node knows.
         long to = Math.max(from, asked);
         return at(from).thenCombine(at(to), TopologyService::between)
                 .thenCompose(changes -> history.apply(new Epoch(Math.max(from, to - MAX_EPOCHS_LISTED)), new Epoch(to))

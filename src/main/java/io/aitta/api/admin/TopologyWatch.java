@@ -46,7 +46,10 @@ final class TopologyWatch {
         return NotUsed.getInstance();
     }
 
-    /** Sends each topology once and in order, even if an update arrives before the initial topology. */
+    /**
+     * Creates the stream stage that drops duplicate and outdated topologies, and converts the rest to differences if
+     * the client wants them. Duplicates occur when an update races with the initial topology.
+     */
     private Creator<Function<Topology, Iterable<Topology>>> changesAbove(long knownEpoch, boolean differences) {
         return () -> {
             var sent = new Object() {

@@ -20,8 +20,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 
 /**
- * Lists and changes the users in the topology. The response to a change says where it may have no effect, because an
- * administrator who revokes a token relies on it. Thread-safe.
+ * Lists and changes the users in the topology. The response to a change warns if the change may not take effect
+ * everywhere, for example on an unreachable node, because an administrator who revokes a token must know whether it
+ * still works. Thread-safe.
  */
 record UserService(AdminCommandSender commands, TopologyView view, ClusterHealth health, Authorizer access) {
     CompletionStage<ListUsersResponse> listUsers(ListUsersRequest request) {
@@ -52,10 +53,10 @@ record UserService(AdminCommandSender commands, TopologyView view, ClusterHealth
     }
 
     /**
-     * Without authentication, a user would restrict nobody. And anybody could plant an administrator for the day when
-     * authentication is turned on. So users can then only be revoked.
+     * Sends a command that changes a user. While authentication is off, only revoking is allowed: a new user would
+     * restrict nobody, and anybody could plant an administrator for the day when authentication is turned on.
      *
-     * @param name the user that the command is about
+     * @param name the name of the user that the command changes
      */
     CompletionStage<ChangeUserResponse> change(Message command, String name, Call call) {
         if (access == Authorizer.OPEN && !(command instanceof RevokeUserRequest)) {

@@ -10,8 +10,9 @@ import io.aitta.proto.v1.PipelineRequest;
 import java.io.IOException;
 
 /**
- * Decodes the calls of a PipelineRequest lazily, as the session has capacity. A message of a few megabytes can hold so
- * many tiny calls that decoding them all would take a hundred times as much memory.
+ * Decodes the calls of a PipelineRequest lazily, whenever the streaming session has capacity for another call. A
+ * message of a few megabytes can hold so many tiny calls that decoding them all would take a hundred times as much
+ * memory.
  */
 final class CallReader {
     private static final int CALLS_TAG = PipelineRequest.CALLS_FIELD_NUMBER << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED;
@@ -35,6 +36,8 @@ final class CallReader {
     }
 
     /**
+     * Decodes the next call.
+     *
      * @param memory is charged with {@link #callBytes} before the call is decoded
      * @throws ApiException if the message cannot be decoded, or the call does not fit into the memory budget
      */
@@ -42,7 +45,7 @@ final class CallReader {
         try {
             int length = input.readRawVarint32();
             int start = input.getTotalBytesRead();
-            // Throws if the length is wrong.
+            // Skipping first validates the length: it throws if the call extends beyond the message.
             input.skipRawBytes(length);
             callBytes = CALL_OVERHEAD_BYTES + DecodedSize.of(PipelineCall.getDescriptor(), message, start, length);
             memory.require(callBytes);
@@ -56,7 +59,7 @@ final class CallReader {
         }
     }
 
-    /** The size of the whole message. */
+    /** The size in bytes of the whole encoded PipelineRequest. */
     int messageBytes() {
         return message.length;
     }

@@ -13,7 +13,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Limits the number of connections to the gRPC port ({@code aitta.grpc.connections}). Further clients get GOAWAY with
- * the reason, and the connection is closed. With TLS it is closed without the reason, which would cost a handshake.
+ * the reason, and the connection is closed. With TLS the connection is just closed, because sending the reason would
+ * cost a handshake.
  */
 final class ConnectionLimit {
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionLimit.class);

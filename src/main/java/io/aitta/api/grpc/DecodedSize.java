@@ -12,11 +12,13 @@ import java.io.IOException;
  */
 final class DecodedSize {
     private static final int FIELD_BYTES = 48;
-    /** An unknown field gets an entry in a map, and lists for its values. */
+    /**
+     * The estimated heap size of an unknown field, for which protobuf allocates a map entry and lists for the values.
+     */
     private static final int UNKNOWN_FIELD_BYTES = 320;
-    /** Smaller messages are not worth a second pass. */
+    /** Up to this size, the wire size is used as the estimate, because an extra pass over the bytes is not worth it. */
     private static final int SMALL_MESSAGE_BYTES = 256;
-    /** The decoder rejects deeper messages. */
+    /** Protobuf's recursion limit. The decoder rejects messages that are nested more deeply. */
     private static final int MAX_DEPTH = 100;
 
     private final CodedInputStream input;
@@ -40,7 +42,10 @@ final class DecodedSize {
         return length + size.objectBytes;
     }
 
-    /** Groups are not skipped as a whole, so their fields count too: as unknown, since the API has no groups. */
+    /**
+     * Adds the heap of all fields up to the end of the current message. Fields inside protobuf groups are counted too,
+     * as unknown fields, since the API defines no groups.
+     */
     private void addFields(Descriptor type, int depth) throws IOException {
         int openGroups = 0;
         for (int tag = input.readTag(); tag != 0; tag = input.readTag()) {

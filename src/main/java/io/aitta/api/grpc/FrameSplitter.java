@@ -18,9 +18,10 @@ import org.apache.pekko.util.ByteString;
 
 /**
  * Splits the bytes of a request that arrives in chunks into messages. It holds at most one message and the rest of its
- * last chunk, and reads more only on demand. As soon as a frame's header has arrived, its length is checked and
- * charged, before it takes any memory. After a rejection, and when no more messages are wanted, it drains the remaining
- * input for a while: cancelling immediately would reset the stream, and the client would never see the response.
+ * last chunk, and reads more only on demand. As soon as a frame's header has arrived, the message's length is checked
+ * and charged to the memory budget, before any memory is allocated for it. After a rejection, and when no more messages
+ * are wanted, it drains the remaining input for a while: cancelling immediately would reset the stream, and the client
+ * would never see the response.
  */
 final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
     private final Inlet<ByteString> in = Inlet.create("FrameSplitter.in");
@@ -34,8 +35,8 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
 
     /**
      * @param isSingle whether the request must be exactly one message
-     * @param memory accounts for the message that is being received. A single message stays charged until the caller
-     *     closes this
+     * @param memory is charged for the message that is being received. With {@code isSingle}, the charge remains until
+     *     the caller closes the reservation
      * @param consumed receives the number of input bytes that were copied or dropped
      */
     FrameSplitter(
@@ -61,10 +62,10 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
         private ByteString collected = ByteString.emptyByteString();
         /** The message that is being received; null until its header was read. */
         private ByteBuffer message;
-        /** Whether the only message has been emitted. */
-        private boolean isWhole;
+        /** Whether the one message of a single-message request has been emitted. Any further input is an error. */
+        private boolean hasEmittedSingle;
 
-        private boolean dropping;
+        private boolean isDraining;
 
         Logic() {
             super(shape);
@@ -72,7 +73,7 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
                 @Override
                 public void onPush() {
                     var chunk = grab(in);
-                    if (dropping) {
+                    if (isDraining) {
                         consumed.accept(chunk.size());
                         pull(in);
                         return;
@@ -83,7 +84,7 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
 
                 @Override
                 public void onUpstreamFinish() {
-                    if (dropping) {
+                    if (isDraining) {
                         completeStage();
                     } else if (isAvailable(out) || collected.isEmpty()) {
                         end();
@@ -106,7 +107,7 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
         /** Emits the next message if it is complete, otherwise pulls more input. */
         private void next() {
             try {
-                if (isWhole && !collected.isEmpty()) {
+                if (hasEmittedSingle && !collected.isEmpty()) {
                     throw MessageFrame.notOneMessage();
                 }
                 if (message == null && collected.size() >= MessageFrame.HEADER_BYTES) {
@@ -128,7 +129,7 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
                 consume(collected.copyToBuffer(message));
             }
             if (message != null && !message.hasRemaining()) {
-                isWhole = isSingle;
+                hasEmittedSingle = isSingle;
                 push(out, message.array());
                 releaseMessage();
             } else if (isClosed(in)) {
@@ -167,7 +168,7 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
         private void drop() {
             consume(collected.size());
             releaseMessage();
-            dropping = true;
+            isDraining = true;
             if (isClosed(in)) {
                 completeStage();
                 return;

@@ -33,16 +33,25 @@ import org.apache.pekko.util.ByteString;
 final class FrameValidator {
     /** The initial value of SETTINGS_MAX_FRAME_SIZE. The server never announces another. */
     static final int MAX_FRAME_BYTES = 16 << 10;
-    /** Includes the frame headers, so that empty CONTINUATION frames count too. */
+    /**
+     * The maximum encoded size of a header block. It includes the frame headers, so that a flood of empty CONTINUATION
+     * frames reaches the limit too.
+     */
     static final int MAX_HEADER_BLOCK_BYTES = 16 << 10;
-    /** Stops rapid resets (CVE-2023-44487) and the like. Clients that merely cancel many calls stay far below this. */
+    /**
+     * The sustained rate limit for stream resets, settings and empty frames. It stops rapid reset attacks
+     * (CVE-2023-44487) and similar floods. Clients that merely cancel many calls stay far below it.
+     */
     static final int CONTROL_FRAMES_PER_SECOND = 5000;
 
     static final int CONTROL_FRAME_BURST = 10_000;
 
     private static final long NANOS_PER_CONTROL_FRAME = TimeUnit.SECONDS.toNanos(1) / CONTROL_FRAMES_PER_SECOND;
     private static final int PRIORITY_BYTES = 5;
-    /** Smaller fragments of an incomplete frame are joined, because each one costs about 50 bytes of heap. */
+    /**
+     * Input chunks below this size are copied into one buffer while a frame is incomplete, because keeping each chunk
+     * separately costs about 50 bytes of heap.
+     */
     private static final int SMALL_CHUNK_BYTES = 256;
 
     private final LongSupplier nanoClock;
@@ -58,7 +67,7 @@ final class FrameValidator {
     private int blockStream;
     private int blockBytes;
 
-    /** A leaky bucket for control frames: the time at which it will be empty. */
+    /** The state of the leaky bucket that limits control frames: the time at which the bucket will be empty. */
     private long drainedAtNanos;
 
     FrameValidator(LongSupplier nanoClock) {
@@ -71,7 +80,7 @@ final class FrameValidator {
         return hasPreface;
     }
 
-    /** The bytes of the incomplete frame and header block. */
+    /** The number of bytes buffered for the incomplete frame and the incomplete header block. */
     int heldBytes() {
         return input.size() + (block == null ? 0 : block.size());
     }
@@ -126,8 +135,8 @@ final class FrameValidator {
         int stream = readInt(input, offset + 5, 4);
         int payload = offset + HEADER_BYTES;
         if (stream < 0) {
-            // The engine does not mask the reserved bit. It would ignore such a reset, while Http2Streams would release
-            // the stream's memory.
+            // The engine does not mask the reserved bit of a stream id. It would ignore a RST_STREAM with that bit set,
+            // while Http2Streams would release the memory of a stream that is still open.
             throw new Http2Violation(PROTOCOL_ERROR, "a stream id has the reserved bit set");
         }
         if (block == null ? type == CONTINUATION : type != CONTINUATION || stream != blockStream) {
@@ -182,9 +191,9 @@ final class FrameValidator {
     }
 
     /**
-     * Clamps two settings that would let the client control how much memory the engine uses: it keeps response headers
-     * up to the table size, and buffers two frames for each stream that is not read. Both are upper bounds, so a server
-     * may stay below them.
+     * Clamps two settings that would let the client control how much memory the engine uses: the engine keeps response
+     * headers up to the table size, and buffers two frames for each stream that is not read. Both settings are upper
+     * bounds, so a server may stay below them.
      */
     private void clampSettings(int payload, int length) {
         var settings = ByteBuffer.wrap(input.slice(payload, payload + length).toArray());

@@ -105,7 +105,7 @@ final class GrpcAuthorizer {
     /** The identity and permissions of the caller of one call or streaming session. Thread-safe. */
     final class CallerPermissions {
         private final RpcPermission permission;
-        /** Null if no authentication is required. */
+        /** The authenticated caller; null if the method requires no authentication. */
         private final Principal caller;
 
         private final String from;
@@ -116,7 +116,7 @@ final class GrpcAuthorizer {
             this.from = from;
         }
 
-        /** Empty if no authentication is required. */
+        /** The caller's name; empty if the method requires no authentication. */
         String name() {
             return caller == null ? "" : caller.name();
         }

@@ -88,7 +88,8 @@ public final class GrpcServer {
      * The parts of the node that handle requests.
      *
      * @param admin returns the Admin service for a call
-     * @param http the same for the service Http, which only {@link #call} reaches
+     * @param http returns the Http service for a call. It is not exposed on this port, and is reached only through
+     *     {@link #call}
      * @param ready whether the node can serve; called often, must be cheap
      */
     public record Services(

@@ -14,9 +14,12 @@ import org.apache.pekko.util.ByteString;
  * attacker cannot exploit differences between two implementations. It must see every block, in order. Not thread-safe.
  */
 final class HeaderBlockValidator {
-    /** As defined for SETTINGS_MAX_HEADER_LIST_SIZE. The value is the default of gRPC servers. */
+    /**
+     * The maximum decoded size of a request's headers, counted as for SETTINGS_MAX_HEADER_LIST_SIZE. The value is the
+     * default of gRPC servers.
+     */
     static final int MAX_LIST_BYTES = 8 << 10;
-    /** The initial size of an HPACK dynamic table. The server never asks for another. */
+    /** The initial size of an HPACK dynamic table. The server never asks for another size. */
     static final int TABLE_BYTES = 4096;
     /**
      * The maximum number of fields, path segments, list items and parameters in a block. Pekko makes objects of about
@@ -60,7 +63,10 @@ final class HeaderBlockValidator {
         maxHeapBytes = Math.max(maxHeapBytes, listBytes + elements * ELEMENT_HEAP_BYTES);
     }
 
-    /** Returns {@code cached} unchanged, because all decoders share the cached values of the static table. */
+    /**
+     * The decoder's callback, which counts one header field. It returns {@code cached} unchanged, because all decoders
+     * share the cached values of HPACK's static table.
+     */
     private Object count(String name, String value, Object cached, boolean isSensitive) {
         if (listBytes <= MAX_LIST_BYTES) {
             listBytes += name.length() + value.length() + FIELD_OVERHEAD_BYTES;

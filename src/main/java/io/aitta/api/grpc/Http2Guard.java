@@ -25,7 +25,7 @@ import org.apache.pekko.util.ByteString;
  * <p>The guard also disconnects when the engine reports a connection error. The engine itself would send GOAWAY and
  * keep reading, so a client could have its streams closed by errors and evade the limit on resets (CVE-2025-8671).
  *
- * <p>It charges the connection's input to the memory budget, reports all frames to {@link Http2Streams}, and
+ * <p>The guard charges the connection's input to the memory budget, reports all frames to {@link Http2Streams}, and
  * disconnects when the budget evicts the connection. It reads even while the engine does not, because input would
  * otherwise pile up in the TLS stage, where it is not accounted for. Flow control keeps a well-behaved client from
  * sending much meanwhile.
@@ -36,14 +36,17 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
      * data.
      */
     static final Duration LINGER = Duration.ofMillis(300);
-    /** Shorter, because the memory of an evicted connection counts as free already. */
+    /**
+     * Replaces {@link #LINGER} for a connection that the memory budget has evicted. It is shorter, because the budget
+     * already counts that connection's memory as free.
+     */
     private static final Duration EVICTION_LINGER = Duration.ofMillis(10);
 
     private static final int CHUNK_OVERHEAD_BYTES = 48;
 
     /**
-     * Advertises the header limit, so that a client fails a call with oversized metadata locally and keeps its
-     * connection.
+     * A SETTINGS frame that advertises the header size limit. A client that knows the limit fails a call with oversized
+     * metadata locally, and keeps its connection.
      */
     private static final ByteString HEADER_LIMIT =
             Http2Frames.settings(Http2Frames.MAX_HEADER_LIST_SIZE, HeaderBlockValidator.MAX_LIST_BYTES);
@@ -78,7 +81,10 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
     }
 
     private enum State {
-        /** The engine's output is held back, because a client of another protocol could not read it. */
+        /**
+         * The client has not sent the HTTP/2 preface yet. The engine's output is held back, because a client that
+         * speaks another protocol could not read it.
+         */
         AWAITING_PREFACE,
         OPEN,
         /** The final bytes are being flushed. All other traffic is blocked. */
@@ -97,7 +103,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
         private long chunksBytes;
         /** Validated frames that the engine has not pulled yet. */
         private ByteString frames = ByteString.emptyByteString();
-        /** The size of the input that {@link #frames} is a slice of. */
+        /** The size of the buffer that {@link #frames} is a slice of. The slice keeps that whole buffer in memory. */
         private int framesChunkBytes;
 
         private boolean isPrefaceForwarded;
@@ -168,7 +174,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
                     if (state == State.OPEN) {
                         completeStage();
                     } else if (state == State.AWAITING_PREFACE) {
-                        // A regular close would wait for the TLS handshake.
+                        // Abort, because a regular close would wait for a TLS handshake that may never complete.
                         abort();
                     }
                 }
@@ -200,7 +206,10 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
             memory.resize(chunksBytes + validator.heldBytes() + (frames.isEmpty() ? 0 : framesChunkBytes));
         }
 
-        /** Returns a copy, so that a byte that the engine buffers cannot keep a whole network buffer alive. */
+        /**
+         * Removes the next frame from {@link #frames}. It returns a copy, because a slice that the engine buffers would
+         * keep a whole network buffer in memory.
+         */
         private ByteString nextFrame() {
             int size = isPrefaceForwarded
                     ? Http2Frames.HEADER_BYTES + Http2Frames.readInt(frames, 0, 3)
@@ -234,17 +243,22 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
             }
         }
 
-        /** @param frame exactly one, as the engine renders them */
+        /**
+         * Handles the engine's output.
+         *
+         * @param frame exactly one frame; the engine emits them one at a time
+         */
         private void send(ByteString frame) {
             if (state == State.AWAITING_PREFACE) {
-                // An engine whose output is not pulled would delay a graceful shutdown until its deadline.
+                // Keep pulling: an engine whose output is blocked would delay a graceful shutdown until its deadline.
                 heldBack = heldBack.concat(frame);
                 tryPull(fromEngine);
             } else if (state == State.OPEN && Http2Frames.isConnectionError(frame)) {
                 String reason = TextSanitizer.shortened(Http2Frames.reason(frame));
                 close(frame, ("HTTP/2 error " + Http2Frames.errorCode(frame) + " " + reason).strip());
             } else if (state == State.OPEN && Http2Frames.isFlowControlReset(frame)) {
-                // After this reset the engine keeps the stream's unsent response, which would no longer be charged.
+                // Close the whole connection. After such a reset the engine would keep the stream's unsent response,
+                // which would no longer be charged to the memory budget.
                 String reason = "a stream has exceeded its flow-control window";
                 close(Http2Frames.goAway(Http2Frames.FLOW_CONTROL_ERROR, reason), reason);
             } else if (state == State.OPEN) {

@@ -21,23 +21,23 @@ import org.apache.pekko.http.javadsl.model.StatusCodes;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Charges what Pekko's HTTP/2 engine holds for the streams of one connection: their headers, request data that no
- * handler has consumed, and responses that the client's flow-control windows hold back. The engine does not report any
- * of this, so it is inferred from the frames that {@link Http2Guard} passes in both directions. Handlers may call from
- * any thread.
+ * Charges the memory budget for what Pekko's HTTP/2 engine holds for the streams of one connection: their headers,
+ * request data that no handler has consumed, and responses that the client's flow-control windows hold back. The engine
+ * does not report any of this, so it is inferred from the frames that {@link Http2Guard} passes in both directions.
+ * Handlers may call from any thread.
  */
 final class Http2Streams {
-    /** The engine's state for a stream, without the headers. */
+    /** The approximate heap size of the engine's state for one stream, without the headers. */
     private static final int STREAM_BYTES = 2 << 10;
     /** The heap overhead of a buffered DATA frame, whose payload may be a single byte. */
     private static final int FRAME_OVERHEAD_BYTES = 96;
 
-    /** The response on a stream that was reset. The engine drops it. */
+    /** The placeholder response for a stream that was reset. The engine drops it, so no client sees it. */
     private static final HttpResponse DISCARDED = HttpResponse.create().withStatus(StatusCodes.INTERNAL_SERVER_ERROR);
 
     private final Account account;
     private final Map<Integer, Stream> open = new ConcurrentHashMap<>();
-    /** Accessed only by the guard. */
+    /** The highest stream id that the client has opened. Accessed only by the {@link Http2Guard} stage. */
     private int lastId;
 
     Http2Streams(Account account) {
@@ -123,11 +123,11 @@ final class Http2Streams {
     final class Stream {
         private final Reservation memory = account.reserve();
         private final CompletableFuture<HttpResponse> reset = new CompletableFuture<>();
-        // Accessed only by the guard.
+        // Accessed only by the Http2Guard stage.
         private boolean isRequestComplete;
         private boolean isResponseComplete;
 
-        // Guarded by this.
+        // The request bytes that the handler has not consumed, and their charge including overhead. Guarded by this.
         private long unconsumedPayload;
         private long unconsumedCharge;
         /**
@@ -142,12 +142,18 @@ final class Http2Streams {
             return account;
         }
 
-        /** A reservation that is released with the stream. It is shared, so it must not be resized or closed. */
+        /**
+         * The stream's reservation, which is released when the stream closes. Several parties add to it, so none of
+         * them may resize or close it.
+         */
         Reservation memory() {
             return memory;
         }
 
-        /** Reports that the handler has consumed request bytes. If it retains them, it must charge for them itself. */
+        /**
+         * Reports that the handler has consumed request bytes. This releases their charge, so a handler that keeps the
+         * bytes must charge for them itself.
+         */
         synchronized void consumed(long bytes) {
             if (unconsumedPayload > 0) {
                 long payload = Math.min(bytes, unconsumedPayload);
@@ -190,7 +196,10 @@ final class Http2Streams {
             }
         }
 
-        /** From now on the handler discards the rest of the request as it arrives. */
+        /**
+         * Marks the response as complete and releases the charge for unconsumed request data. From now on, the handler
+         * discards the rest of the request as it arrives.
+         */
         private void responseCompleted() {
             isResponseComplete = true;
             consumed(Long.MAX_VALUE);

@@ -14,7 +14,7 @@ final class MessageFrame {
     /**
      * Reads the length of a message from the header of its frame.
      *
-     * @param frame its first bytes, at least {@link #HEADER_BYTES}
+     * @param frame the start of the frame, at least {@link #HEADER_BYTES} bytes
      * @throws ApiException if the message is longer than {@code max} bytes, or compressed
      */
     static int messageBytes(ByteString frame, int max) {
@@ -36,7 +36,11 @@ final class MessageFrame {
         return (int) length;
     }
 
-    /** @throws ApiException if {@code frame} is not exactly one message */
+    /**
+     * Returns the bytes of a frame, including its header, after checking them.
+     *
+     * @throws ApiException if {@code frame} is not exactly one message
+     */
     static byte[] checked(ByteString frame, int max) {
         int size = frame.size();
         if (size < HEADER_BYTES || messageBytes(frame, max) != size - HEADER_BYTES) {

@@ -17,11 +17,11 @@ final class PendingCall extends AtomicReference<PipelineResult> {
     private static final long serialVersionUID = 1L;
 
     final long id;
-    /** Whether no other call has this id. */
+    /** Whether this call has reserved its id in the streaming session. False if the id was 0 or already in use. */
     final boolean ownsId;
     /** The approximate heap size of the call. */
     final long bytes;
-    /** The number of values that the call reads. */
+    /** The number of values that the call reads, such as the number of keys of a MultiGet; 0 for a write. */
     final int reads;
     /** Whether the call is counted among the node's requests in flight. */
     final boolean admitted;

@@ -68,7 +68,7 @@ final class PermissionStage extends GraphStage<FlowShape<Message, Message>> {
             isStillPermitted();
         }
 
-        /** Fails the stream if not. */
+        /** Checks the caller's permission again. If it is gone, fails the stream and returns false. */
         private boolean isStillPermitted() {
             try {
                 rights.require(request);

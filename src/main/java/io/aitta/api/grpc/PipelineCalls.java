@@ -27,8 +27,8 @@ final class PipelineCalls {
     /**
      * A method that streaming sessions can carry.
      *
-     * @param request the field of a call with the method's name
-     * @param response the field of a {@code PipelineResult} with that name
+     * @param request the field of {@code PipelineCall} that carries the method's request
+     * @param response the field of {@code PipelineResult} that carries the method's response
      */
     private record Method(Rpc rpc, FieldDescriptor request, FieldDescriptor response) {}
 
@@ -86,8 +86,8 @@ final class PipelineCalls {
     /**
      * Starts calls in order. Each completes once, on any thread, now or later.
      *
-     * @param rights the rights of the caller
-     * @param account the connection's account; once it is closed, no more reads start
+     * @param rights the caller's identity and permissions
+     * @param account the connection's memory account. Once it is closed, further calls fail without being started
      */
     void begin(List<PipelineStage.OpenedCall> calls, GrpcAuthorizer.CallerPermissions rights, Account account) {
         long now = System.nanoTime();

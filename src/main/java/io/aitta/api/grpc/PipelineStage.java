@@ -36,9 +36,9 @@ import org.apache.pekko.stream.stage.TimerGraphStageLogic;
  * ready. Responses that are ready at the same time share a message. While its {@link PipelineWindow} is closed, a
  * session reads nothing more: back-pressure for slow clients and slow partitions.
  *
- * <p>It closes when the client has closed its side and has all responses, when a message is too large or cannot be
- * decoded, or when the node stops or the token is revoked, and the calls in progress have completed. If it closes earlier or the client cancels
- * it, calls in progress continue, and their responses are dropped.
+ * <p>The streaming session closes when the client has closed its side and has all responses, when a message is too
+ * large or cannot be decoded, or when the node stops or the token is revoked, and the calls in progress have completed.
+ * If it closes earlier or the client cancels it, calls in progress continue, and their responses are dropped.
  */
 final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>> {
     /**
@@ -58,9 +58,9 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
     private final RequestIds origin;
 
     /**
-     * @param account the connection's account
-     * @param rights the rights of the caller
-     * @param origin the client's ids, for all calls
+     * @param account the connection's memory account
+     * @param rights the caller's identity and permissions
+     * @param origin the request id and trace context that the client sent with the stream; they apply to all its calls
      */
     PipelineStage(
             PipelineCalls calls,
@@ -88,9 +88,12 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
     record OpenedCall(PipelineCall request, PendingCall call) {}
 
     private final class Logic extends TimerGraphStageLogic {
-        /** Responses delivered from any thread, in arrival order. */
+        /** Calls that have just got their responses, in arrival order. Any thread may add to this queue. */
         private final Queue<PendingCall> responded = new ConcurrentLinkedQueue<>();
-        /** Whether this stage will look at {@link #responded} again without a wake-up. */
+        /**
+         * True while the stage is running or a wake-up is pending. It will then check {@link #responded} anyway, so a
+         * thread that adds a response need not wake it.
+         */
         private final AtomicBoolean awake = new AtomicBoolean();
 
         private final AsyncCallback<Boolean> wakeUp = createAsyncCallback(this::awoken);
@@ -99,25 +102,30 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         private final Set<Long> ids = new HashSet<>();
         /** The number of calls whose responses have not been sent, including those with an id that was rejected. */
         private int held;
-        /** Responses that have not been sent, in arrival order. */
+        /** Calls taken from {@link #responded} whose responses wait to be sent, in arrival order. */
         private final ArrayDeque<PendingCall> ready = new ArrayDeque<>();
         /** The bytes of calls without responses, and of the responses in {@link #ready}. */
         private long heldBytes;
-        /** Accounts for {@link #heldBytes}, the responses in {@link #responded}, and the message of {@link #rest}. */
+        /**
+         * The memory charge for {@link #heldBytes}, the responses in {@link #responded}, and the message that
+         * {@link #unstarted} is reading.
+         */
         private final Reservation memory = account.reserve();
 
         private final PipelineWindow window = new PipelineWindow(admission.memory(), admission.limits());
-        /** The calls of the last message that have not started yet; null if there are none. */
-        private CallReader rest;
+        /** Reads the calls of the last request message that have not started yet; null if all have started. */
+        private CallReader unstarted;
 
-        /** Null if this session was rejected. */
+        /** This streaming session's permit from admission control; null if the session was rejected. */
         private AdmissionControl.Ticket ticket;
 
-        /** The number of calls that were read. */
+        /**
+         * The number of calls read so far. A closing error reports it, so the client knows which calls never started.
+         */
         private long read;
 
         /** The error with which the session ends once its calls have their responses; null while it continues. */
-        private ApiException ending;
+        private ApiException closeError;
         /** Set when the stream has closed, so that no response can be sent. */
         private volatile boolean ended;
 
@@ -129,7 +137,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                     try {
                         var calls = new CallReader(grab(in));
                         if (calls.hasNext()) {
-                            rest = calls;
+                            unstarted = calls;
                             memory.add(calls.messageBytes());
                         }
                     } catch (ApiException garbage) {
@@ -181,7 +189,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                 rights.requireKnown();
             } catch (ApiException revoked) {
                 cancelTimer(key);
-                ending = revoked;
+                closeError = revoked;
                 proceed();
             }
         }
@@ -193,7 +201,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             // Release the buffers, because in-flight calls keep this object reachable.
             responded.clear();
             ready.clear();
-            rest = null;
+            unstarted = null;
             admission.end(stop);
             if (ticket != null) {
                 ticket.close();
@@ -205,7 +213,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         }
 
         private void stop(Boolean unused) {
-            ending = AdmissionControl.stopping();
+            closeError = AdmissionControl.stopping();
             proceed();
         }
 
@@ -228,24 +236,25 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         private void proceed() {
             try {
                 do {
-                    // Most responses during this loop come from this same thread, and need no wake-up.
+                    // Most responses that arrive during this loop are produced on this same thread, and need no
+                    // wake-up.
                     awake.set(true);
-                    takeResponses();
+                    collectResponses();
                     sendResponses();
-                    while (rest != null && hasCapacity()) {
-                        beginSome();
-                        takeResponses();
+                    while (unstarted != null && hasCapacity()) {
+                        beginBatch();
+                        collectResponses();
                         sendResponses();
                     }
                     awake.set(false);
-                    takeResponses();
+                    collectResponses();
                     sendResponses();
-                } while (rest != null && hasCapacity());
+                } while (unstarted != null && hasCapacity());
             } catch (ApiException garbage) {
                 end(garbage);
                 return;
             }
-            if (rest == null && hasCapacity() && !isClosed(in) && !hasBeenPulled(in)) {
+            if (unstarted == null && hasCapacity() && !isClosed(in) && !hasBeenPulled(in)) {
                 pull(in);
             }
             endIfDone();
@@ -256,23 +265,26 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         }
 
         /** @throws ApiException if a call cannot be decoded; the calls before it have started */
-        private void beginSome() {
+        private void beginBatch() {
             List<OpenedCall> some = new ArrayList<>();
             try {
-                while (rest.hasNext() && some.size() < CALLS_AT_ONCE && hasCapacity()) {
-                    PipelineCall request = rest.next(memory);
-                    open(request, rest.callBytes()).ifPresent(some::add);
+                while (unstarted.hasNext() && some.size() < CALLS_AT_ONCE && hasCapacity()) {
+                    PipelineCall request = unstarted.next(memory);
+                    open(request, unstarted.callBytes()).ifPresent(some::add);
                 }
             } finally {
                 calls.begin(some, rights, account);
             }
-            if (!rest.hasNext()) {
-                memory.add(-rest.messageBytes());
-                rest = null;
+            if (!unstarted.hasNext()) {
+                memory.add(-unstarted.messageBytes());
+                unstarted = null;
             }
         }
 
-        /** @return empty if it was rejected */
+        /**
+         * Registers a decoded call and asks admission control for a permit. Returns empty if the call was rejected, in
+         * which case its error response is already queued.
+         */
         private Optional<OpenedCall> open(PipelineCall request, long bytes) {
             read++;
             held++;
@@ -294,7 +306,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             return Optional.of(new OpenedCall(request, call));
         }
 
-        private void takeResponses() {
+        private void collectResponses() {
             for (PendingCall call = responded.poll(); call != null; call = responded.poll()) {
                 heldBytes += call.get().getSerializedSize() - call.bytes;
                 window.readsCompleted(call.reads, call.get().getSerializedSize());
@@ -330,11 +342,11 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         }
 
         private void endIfDone() {
-            if (held > 0 || rest != null) {
+            if (held > 0 || unstarted != null) {
                 return;
             }
-            if (ending != null) {
-                end(ending);
+            if (closeError != null) {
+                end(closeError);
             } else if (isClosed(in)) {
                 completeStage();
             }

@@ -37,12 +37,12 @@ final class Rpc {
     final RequestMetrics.Operation operation;
     /** The request field that names the table; null if there is none. */
     private final FieldDescriptor table;
-    /** An empty request of the generated class; null if the requests are a stream. */
+    /** The default instance of the generated request class, used for parsing; null for a client-streaming method. */
     private final Message prototype;
 
     private final Function<Call, ?> service;
     private final MethodHandle javaMethod;
-    /** False for standard services, such as the health check. */
+    /** Whether the method belongs to Aitta's own API. False for standard services, such as the health check. */
     private final boolean isOwnApi;
 
     private Rpc(MethodDescriptor method, Class<?> generated, Function<Call, ?> service, RequestRecorder recorder) {
@@ -84,8 +84,8 @@ final class Rpc {
      * Decodes a request.
      *
      * @param offset the start of the request, which extends to the end of {@code bytes}
-     * @param memory is resized to the decoded request
-     * @throws ApiException if it cannot be decoded, or does not fit into the memory budget
+     * @param memory is resized to the estimated heap size of the decoded request
+     * @throws ApiException if the request cannot be decoded, or does not fit into the memory budget
      */
     Message decode(byte[] bytes, int offset, Reservation memory) {
         memory.resize(DecodedSize.of(method.getInputType(), bytes, offset, bytes.length - offset));

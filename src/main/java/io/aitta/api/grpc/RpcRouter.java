@@ -49,19 +49,25 @@ import scala.PartialFunction;
  * framing and the size, decodes the message, checks the permission for it, calls the {@link Rpc}, and turns errors into
  * gRPC statuses. Thread-safe.
  *
- * <p>It takes the place of Pekko gRPC's generated handlers. They decode and encode by themselves, but a message must be
- * charged to the memory budget before either, and its permission depends on the table that it names. So they could only
- * run behind this class, and decode every request a second time.
+ * <p>It takes the place of Pekko gRPC's generated handlers. Those handlers decode and encode messages themselves. But a
+ * message must be charged to the memory budget before it is decoded or encoded, and a request's permission depends on
+ * the table that it names. So the generated handlers could only run behind this class, and would decode every request a
+ * second time.
  */
 final class RpcRouter {
     private static final Set<String> GRPC_CONTENT = Set.of("grpc", "grpc+proto");
     /** How long a rejected request is drained, so that its client sees the response. */
     private static final Duration DRAIN_TIME = Duration.ofSeconds(10);
-    /** The heap overhead of an idle watch, scan or session, or of an incomplete health check. */
+    /**
+     * The heap overhead of an idle watch, scan or streaming session, or of a health check whose request is incomplete.
+     */
     private static final int STREAM_BYTES = 12 << 10;
 
-    /** For calls that need no token: a message is allocated as soon as its length is known. */
-    private static final int MAX_OPEN_BYTES = 9 << 20;
+    /**
+     * The maximum request size for methods that need no token. It is limited separately, because the buffer for a
+     * message is allocated as soon as the client announces its length.
+     */
+    private static final int MAX_ANONYMOUS_BYTES = 9 << 20;
     /** Converts any failure to a gRPC status with google.rpc details, in the form that Pekko gRPC needs. */
     private static final Function<ActorSystem, Function<Throwable, Trailers>> TRAILERS =
             system -> failure -> trailers(ApiException.of(failure));
@@ -132,7 +138,7 @@ final class RpcRouter {
                 return CompletableFuture.completedFuture(serveSession(request, stream, rights, context.origin));
             }
             ticket = admission.request();
-            releaseIfOpen(rpc, ticket);
+            releaseIfAnonymous(rpc, ticket);
         } catch (ApiException rejection) {
             var error = rpc.method.isClientStreaming() ? rejection.afterCalls(0) : rejection;
             return reject(request, errorResponse(context, error));
@@ -151,9 +157,10 @@ final class RpcRouter {
     }
 
     /**
-     * Unauthenticated calls must not consume the permits of authenticated ones. The memory budget bounds their number.
+     * Returns the permit at once if the method needs no token, so that anonymous callers cannot use up the permits of
+     * authenticated ones. The memory budget bounds the number of such calls instead.
      */
-    private static void releaseIfOpen(Rpc rpc, AdmissionControl.Ticket ticket) {
+    private static void releaseIfAnonymous(Rpc rpc, AdmissionControl.Ticket ticket) {
         if (rpc.permission.isOpen()) {
             ticket.close();
         }
@@ -170,7 +177,10 @@ final class RpcRouter {
         return handler.handle(request, stream);
     }
 
-    /** Serves a session. It has no deadline and does not count as a request; its calls are counted individually. */
+    /**
+     * Serves a streaming session. The session has no deadline and does not count as a request; its calls are counted
+     * individually.
+     */
     private HttpResponse serveSession(
             HttpRequest request,
             Http2Streams.Stream stream,
@@ -208,7 +218,7 @@ final class RpcRouter {
                     .takeWithin(Duration.ofNanos(call.remainingNanos()).plus(DRAIN_TIME))
                     .via(new FrameSplitter(
                             rpc.permission.isOpen()
-                                    ? Math.min(MAX_OPEN_BYTES, settings.maxMessageBytes())
+                                    ? Math.min(MAX_ANONYMOUS_BYTES, settings.maxMessageBytes())
                                     : settings.maxMessageBytes(),
                             DRAIN_TIME,
                             true,
@@ -271,15 +281,21 @@ final class RpcRouter {
         return GrpcMarshalling.marshalStream(charged, MessageSerializer.INSTANCE, writer, system, TRAILERS);
     }
 
-    /** Not OVERLOADED, which would tell a client that its write was not applied. */
+    /**
+     * The error for a response that cannot be sent. It reports an unknown outcome, because OVERLOADED would wrongly
+     * tell a client that its write was not applied.
+     */
     private static ApiException connectionClosed() {
         return ApiException.outcomeUnknown("the connection was closed before the response was sent", false);
     }
 
-    /** Serves a streaming response. It is counted as open only once it starts, because some streams never do. */
+    /**
+     * Serves a server-streaming method. The stream takes its permit only when the engine starts it, because the engine
+     * never starts some responses, and their permits would leak.
+     */
     private HttpResponse serveStream(
             Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
-        // The request is kept for the whole stream.
+        // The decoded request stays in memory as long as the stream is open, so its charge moves to the stream.
         stream.memory().add(STREAM_BYTES + call.memory().bytes());
         return streamingResponse(
                 Source.lazySource(() -> admitAndCall(rpc, message, rights, call.chargedTo(stream.memory())))
@@ -292,7 +308,7 @@ final class RpcRouter {
         AdmissionControl.Ticket ticket;
         try {
             ticket = admission.stream();
-            releaseIfOpen(rpc, ticket);
+            releaseIfAnonymous(rpc, ticket);
         } catch (ApiException rejection) {
             recorder.streamFailed(call.context(), rejection);
             return Source.failed(rejection);
@@ -345,7 +361,10 @@ final class RpcRouter {
         return new Trailers(status, details.build());
     }
 
-    /** Drains the rest of the request, because cancelling it would reset the stream before the response is sent. */
+    /**
+     * Returns an error response and drains the rest of the request. Cancelling the request instead would reset the
+     * stream before the response is sent.
+     */
     private CompletionStage<HttpResponse> reject(HttpRequest request, HttpResponse response) {
         if (!(request.entity() instanceof HttpEntity.Strict)) {
             request.entity().getDataBytes().takeWithin(DRAIN_TIME).runWith(Sink.ignore(), materializer);

@@ -20,13 +20,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * One operation under {@code /aitta/v1}, with all that the server and the OpenAPI document need to know. The options of
- * its method in the .proto file define it. The request's fields come from the path, the query (GET) or the JSON body
- * (POST, PUT). Routes for a key carry a raw value instead, see {@link KeyCodec}.
+ * One operation under {@code /aitta/v1}, with everything that the server and the OpenAPI document need to know. The
+ * options of its method in the .proto file define it. The request's fields come from the path, the query (GET) or the
+ * JSON body (POST, PUT). Routes for a key carry a raw value instead, see {@link KeyCodec}.
  *
  * @param path below {@code /aitta/v1}, such as {@code /nodes/{node}/drain}; names in braces are fields of the request
  * @param need the permission that the caller needs
- * @param table the field of the request that names a table, for which the caller needs the permission; empty if none
+ * @param table the name of the request field that holds the table on which the caller needs the permission; empty if
+ *     there is no such field
  */
 public record ApiRoute(
         MethodDescriptor rpc,
@@ -113,7 +114,7 @@ public record ApiRoute(
                 calls);
     }
 
-    /** Unique, such as {@code DrainNode}. */
+    /** The unique name of the operation, such as {@code DrainNode}. */
     public String name() {
         return rpc.getName();
     }
@@ -140,7 +141,7 @@ public record ApiRoute(
         return path.endsWith(KEY);
     }
 
-    /** The request's fields in the path, in order. */
+    /** The names of the request fields that appear in the path, in order. */
     List<String> variables() {
         return variables(path);
     }

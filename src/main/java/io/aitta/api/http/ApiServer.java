@@ -66,7 +66,7 @@ final class ApiServer {
     static final Duration MAX_TIMEOUT = Duration.ofSeconds(60);
     private static final ApiException BODY_TOO_LARGE =
             ApiException.of(ErrorReason.REQUEST_TOO_LARGE, "the body is larger than " + MAX_BODY_BYTES + " bytes");
-    private static final ApiException STUCK = ApiException.outcomeUnknown(
+    private static final ApiException TIMED_OUT = ApiException.outcomeUnknown(
             "this node did not complete the request in time; its disk may be stalled", true);
     /** Matches the parts of a request target other than its path. Proxy clients also send the scheme and host. */
     private static final Pattern ORIGIN_AND_QUERY = Pattern.compile("^[^/]*://[^/]*|\\?.*");
@@ -84,7 +84,7 @@ final class ApiServer {
     private final RequestBodies bodies;
     private final AdmissionControl admission;
     private final RequestRecorder recorder;
-    /** The metrics of the key routes, by route name. */
+    /** The request metrics of the routes that read or write a key, by route name. */
     private final Map<String, RequestMetrics.Operation> operations;
 
     /**
@@ -138,17 +138,18 @@ final class ApiServer {
     }
 
     /**
-     * Never fails.
+     * Handles an authorized request. The stage never fails: errors become responses.
      *
-     * @param account of the request's connection
+     * @param account the memory account of the request's connection
      */
     CompletionStage<Responded> handle(HttpRequest request, Account account) {
         if (isForDocument(request)) {
             return bodies.discard(request).thenApply(discarded -> done(Optional.empty(), openApi));
         }
-        // Pekko HTTP's own response after request-timeout is 503, which would mean that nothing has happened.
+        // Replace Pekko HTTP's response to a request timeout. Its 503 would tell the client that nothing has happened,
+        // but the outcome is unknown.
         request.getHeader(TimeoutAccess.class)
-                .ifPresent(header -> header.timeoutAccess().updateHandler(late -> response(STUCK)));
+                .ifPresent(header -> header.timeoutAccess().updateHandler(late -> response(TIMED_OUT)));
         try {
             Found found = routeOf(request).orElseThrow(() -> noRoute(request));
             return found.route.isForKey() ? handleKey(found, request, account) : handleJson(found, request);
@@ -157,7 +158,10 @@ final class ApiServer {
         }
     }
 
-    /** Responds with an error to a request whose body has not been read, at any path. Never fails. */
+    /**
+     * Responds with an error to a request whose body has not been read yet. The path need not belong to the API. The
+     * stage never fails.
+     */
     CompletionStage<Responded> reject(HttpRequest request, ApiException error) {
         routeOf(request)
                 .filter(found -> found.route.isForKey())
@@ -195,7 +199,8 @@ final class ApiServer {
                 "value",
                 "the value is larger than aitta.limits.value-bytes = " + maxBytes);
         admission.enter(false);
-        // An upload has its own account, so that its eviction is a 429, which says that nothing was written.
+        // An upload gets a memory account of its own. If the budget evicts it, the connection survives and the client
+        // gets status 429, which tells it that nothing was written.
         var upload = admission.memory().open("the HTTP upload from " + AuditLog.from(request), 0);
         upload.authenticated();
         upload.reserve().add(Math.min(request.entity().getContentLengthOption().orElse(maxBytes), maxBytes));
@@ -240,7 +245,7 @@ final class ApiServer {
     }
 
     private Optional<Found> routeOf(HttpRequest request) {
-        // Pekko HTTP drops the body of a response to HEAD.
+        // Route HEAD like GET. Pekko HTTP drops the body of the response.
         String method = request.method().equals(HttpMethods.HEAD)
                 ? "GET"
                 : request.method().value();
@@ -280,7 +285,8 @@ final class ApiServer {
         String path = ORIGIN_AND_QUERY.matcher(target).replaceAll("");
         return Arrays.stream(path.split("/", -1))
                 .skip(PREFIX.split("/").length)
-                // URLDecoder is for forms, where a plus is a space. ISO 8859-1 maps each byte to one character.
+                // URLDecoder is meant for forms and would turn a plus into a space, so escape it first. ISO 8859-1 maps
+                // each byte to one character.
                 .map(segment -> URLDecoder.decode(segment.replace("+", "%2B"), StandardCharsets.ISO_8859_1))
                 .map(segment -> ByteString.copyFrom(segment, StandardCharsets.ISO_8859_1))
                 .toList();
@@ -298,22 +304,22 @@ final class ApiServer {
     }
 
     private Duration timeout(HttpRequest request) {
-        var said = request.getUri().query().toList().stream()
+        var timeouts = request.getUri().query().toList().stream()
                 .filter(parameter -> parameter.first().equals(TIMEOUT))
                 .map(Pair::second)
                 .toList();
-        if (said.isEmpty()) {
+        if (timeouts.isEmpty()) {
             return defaultTimeout;
         }
-        if (said.size() > 1
-                || !said.get(0).matches("[1-9][0-9]{0,4}")
-                || Integer.parseInt(said.get(0)) > MAX_TIMEOUT.toMillis()) {
+        if (timeouts.size() > 1
+                || !timeouts.get(0).matches("[1-9][0-9]{0,4}")
+                || Integer.parseInt(timeouts.get(0)) > MAX_TIMEOUT.toMillis()) {
             throw ApiException.inField(
                     ErrorReason.BAD_DEADLINE,
                     TIMEOUT,
                     TIMEOUT + " must be given once, as 1 to " + MAX_TIMEOUT.toMillis() + " milliseconds");
         }
-        return Duration.ofMillis(Integer.parseInt(said.get(0)));
+        return Duration.ofMillis(Integer.parseInt(timeouts.get(0)));
     }
 
     private ApiException toApiException(Throwable failure) {

@@ -19,8 +19,8 @@ import org.apache.pekko.util.ByteString;
  * Sits between one client (after TLS) and Pekko's HTTP/1.1 engine. The engine gets what {@link RequestFramer} returns,
  * one part at a time, and the input is charged to the memory budget.
  *
- * <p>At a violation the engine's input ends. So it responds to the earlier requests, and then this stage sends the
- * error.
+ * <p>When the client violates the protocol, this stage ends the engine's input. The engine then responds to the earlier
+ * requests, after which this stage sends the error response.
  */
 final class FramingStage extends GraphStage<BidiShape<ByteString, ByteString, ByteString, ByteString>> {
     /** How long input is discarded after the last response. Closing at once could make the client lose that response. */
@@ -51,7 +51,10 @@ final class FramingStage extends GraphStage<BidiShape<ByteString, ByteString, By
     private final class Logic extends TimerGraphStageLogic {
         private final RequestFramer framer = new RequestFramer();
         private final Reservation memory = account.reserve();
-        /** Sent after the engine's last response. */
+        /**
+         * The error response for a protocol violation, which is sent after the engine's last response; empty if there
+         * is none.
+         */
         private ByteString rejection = ByteString.emptyByteString();
 
         Logic() {
@@ -67,7 +70,7 @@ final class FramingStage extends GraphStage<BidiShape<ByteString, ByteString, By
 
         @Override
         public void postStop() {
-            // A request in progress can keep this stage reachable.
+            // Release the buffers, because a request in progress can keep this stage reachable.
             framer.discardInput();
         }
 
@@ -133,7 +136,7 @@ final class FramingStage extends GraphStage<BidiShape<ByteString, ByteString, By
 
         private void forward() {
             if (account.isClosed()) {
-                // Evicted: the connection is being reset.
+                // The memory budget has evicted the connection, which is being reset.
                 return;
             }
             if (isAvailable(toEngine)) {
@@ -143,7 +146,8 @@ final class FramingStage extends GraphStage<BidiShape<ByteString, ByteString, By
             if (isClosed(fromClient) && !framer.hasInput()) {
                 complete(toEngine);
             }
-            // An unauthenticated peer gets no backpressure: its input would pile up in the TLS stage, without a charge.
+            // Keep reading from an unauthenticated client even if the engine is busy. With backpressure, its input
+            // would pile up in the TLS stage, where it is not charged to the memory budget.
             boolean wantsInput = isClosed(toEngine) || !framer.hasInput() || !account.isAuthenticated();
             if (wantsInput && !hasBeenPulled(fromClient)) {
                 tryPull(fromClient);
@@ -157,7 +161,8 @@ final class FramingStage extends GraphStage<BidiShape<ByteString, ByteString, By
                     push(toEngine, part);
                 }
             } catch (Violation violation) {
-                // A request whose body breaks off gets its response from the handler.
+                // If the violation is inside a body, the handler already has the request and responds with the error
+                // itself.
                 if (!framer.isInBody()) {
                     rejection = response(violation);
                 }

@@ -47,7 +47,10 @@ public final class HealthChecks {
         return readinessProblem().isEmpty();
     }
 
-    /** @return the response for a path; empty if the path is none of these three. Never blocks */
+    /**
+     * Returns the response for {@code /startup}, {@code /ready} or {@code /alive}; empty for any other path. Never
+     * blocks.
+     */
     Optional<HttpResponse> respond(String path) {
         return switch (path) {
             case "/startup" -> Optional.of(respond("not started: ", notStarted.get()));

@@ -28,7 +28,8 @@ public interface HttpGuard {
     /**
      * The action that a request asks for.
      *
-     * @param action its name in the audit log, such as {@code DrainNode}; a path if there is no such name
+     * @param action the action's name in the audit log, such as {@code DrainNode}; the URL path if the request matches
+     *     no API operation
      * @param table the table that the request is about; empty if there is none
      */
     record Wanted(RequiredPermission need, String action, Optional<String> table) {}
@@ -36,7 +37,7 @@ public interface HttpGuard {
     /**
      * The authorization decision for a request.
      *
-     * @param who the caller's name for the audit log, or {@link #NOBODY_KNOWS}
+     * @param who the caller's name for the audit log, or {@link #NOBODY_KNOWS} if the caller was not identified
      * @param rejection UNAUTHENTICATED if a token might help, PERMISSION_DENIED if not; empty if the request is allowed
      */
     record Verdict(String who, Optional<ApiException> rejection) {
@@ -51,6 +52,11 @@ public interface HttpGuard {
 
     String NOBODY_KNOWS = "-";
 
-    /** @param request without its body; the caller's address is its attribute {@code remoteAddress} */
+    /**
+     * Authorizes a request.
+     *
+     * @param request the request, whose body must not be read. The caller's address is in its attribute
+     *     {@code remoteAddress}
+     */
     Verdict judge(HttpRequest request, Wanted wanted);
 }

@@ -46,8 +46,8 @@ import scala.jdk.javaapi.FutureConverters;
  * Accepts the connections of the HTTP port, and assembles each one: TCP, TLS, {@link FramingStage}, Pekko's HTTP/1.1
  * engine, the handler.
  *
- * <p>A connection beyond the limit displaces the oldest one that has sent no authorized request, so unauthenticated peers
- * cannot lock out health checks. If there is none, further connections wait.
+ * <p>A connection beyond the limit displaces the oldest one that has sent no authorized request, so unauthenticated
+ * peers cannot lock out health checks. If all connections have sent one, further connections wait.
  *
  * <p>Pekko HTTP's {@code bind} has no place for a stage between TLS and the engine, and cannot close a connection. So this
  * class calls the engine's internal API. Check it whenever pekko-http is updated.
@@ -59,13 +59,16 @@ final class HttpListener {
     /** Responds to requests. Thread-safe. */
     @FunctionalInterface
     interface Handler {
-        /** @param account of the request's connection */
+        /** @param account the memory account of the request's connection */
         CompletionStage<org.apache.pekko.http.javadsl.model.HttpResponse> handle(HttpRequest request, Account account)
                 throws Exception;
     }
 
     private record Connection(Account account, SharedKillSwitch socket) {
-        /** The engine treats this exception type as a lost connection, and logs any other as a bug. */
+        /**
+         * Aborts the connection. The engine treats StreamTcpException as a lost connection, and logs any other
+         * exception as a bug.
+         */
         void reset() {
             socket.abort(new StreamTcpException("the connection was evicted"));
         }
@@ -78,7 +81,7 @@ final class HttpListener {
     private final MemoryBudget budget;
     private final Handler handler;
     private final MasterServerTerminator terminators;
-    /** The oldest comes first. */
+    /** The open connections, the oldest first. */
     private final Queue<Connection> connections = new ConcurrentLinkedQueue<>();
 
     /** @param tls empty if connections are not encrypted */
@@ -125,15 +128,16 @@ final class HttpListener {
         InetSocketAddress client = incoming.remoteAddress();
         var account = budget.open(
                 "the HTTP connection from " + HostPort.of(client.getAddress().getHostAddress(), client.getPort()), 0);
-        // Not as a fixed cost: the clients of other ports may have used up that share, and health checks must still
-        // pass.
+        // Charge the overhead as a reservation, not as the account's fixed cost. Clients of other ports may have used
+        // up the budget's share for fixed costs, and health checks must still be able to connect.
         account.reserve().add(CONNECTION_BYTES + (tlsLayer.isPresent() ? Tls.CONNECTION_BYTES : 0));
         var connection = new Connection(account, KillSwitches.shared("http-connection"));
         connections.add(connection);
         account.evicted().thenRun(connection::reset);
 
         var server = engine(client, account).join(BidiFlow.fromGraph(new FramingStage(account)));
-        // A client may close its half and still wait for the response, so both directions are watched.
+        // A client may half-close the socket and still wait for the response, so the connection counts as closed only
+        // when both directions have ended.
         var watched = Flow.of(ByteString.class)
                 .via(connection.socket().<ByteString>flow())
                 .watchTermination(
@@ -156,7 +160,10 @@ final class HttpListener {
         });
     }
 
-    /** The engine takes the messages of Pekko's TLS stage. The cast is for a covariance that Java does not see. */
+    /**
+     * A pass-through stand-in for Pekko's TLS stage, whose message types the engine expects. The cast is needed because
+     * Java does not see the covariance of the Scala types.
+     */
     @SuppressWarnings("unchecked")
     private static Graph<BidiShape<SslTlsOutbound, ByteString, ByteString, SslTlsInbound>, NotUsed> placebo() {
         return (Graph<BidiShape<SslTlsOutbound, ByteString, ByteString, SslTlsInbound>, NotUsed>)

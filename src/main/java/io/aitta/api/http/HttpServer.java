@@ -50,7 +50,7 @@ public final class HttpServer {
 
     private static final String OPEN_BELOW = "/" + DashboardRoutes.PARTS + "/";
 
-    /** The kinds of request that are not allowed cross-site. */
+    /** Requests that need one of these permissions are rejected if a browser sends them from another site. */
     private static final Set<RequiredPermission> SAME_ORIGIN_ONLY =
             Set.of(RequiredPermission.READ_DATA, RequiredPermission.WRITE_DATA, RequiredPermission.CHANGE);
 
@@ -71,7 +71,7 @@ public final class HttpServer {
      * @param audit receives every administrative change and every rejection
      * @param admission limits the requests for keys, together with those of the other ports
      * @param recorder counts and logs the requests for keys
-     * @param defaultTimeout for API requests without a timeout
+     * @param defaultTimeout the timeout of API requests that do not specify one
      * @param pages further routes, such as metrics and the dashboard, which are tried last
      */
     public record Services(
@@ -95,7 +95,10 @@ public final class HttpServer {
         return open(system, host, settings, tls, services, limits(system));
     }
 
-    /** Limits what a single connection can use. */
+    /**
+     * The server settings: the limits in aitta-http.conf, with the number of connections capped by the file descriptor
+     * limit.
+     */
     static ServerSettings limits(ActorSystem<?> system) {
         var settings = ServerSettings.create(ConfigFactory.parseResources("aitta-http.conf")
                 .withFallback(system.settings().config()));
@@ -137,7 +140,10 @@ public final class HttpServer {
                 ActorMaterializerSettings.create(classic).withDispatcher(DISPATCHER), classic);
     }
 
-    /** Serves health checks before all routes, because routes may need threads that are busy. */
+    /**
+     * Creates the handler that authorizes, routes and audits each request. It serves health checks directly, because
+     * the routes may need threads that are busy.
+     */
     private static HttpListener.Handler guarded(
             org.apache.pekko.japi.function.Function<HttpRequest, CompletionStage<HttpResponse>> routes,
             ApiServer api,
@@ -216,11 +222,11 @@ public final class HttpServer {
             return api.wanted(request);
         }
         String path = request.getUri().path();
-        boolean isRequest =
+        boolean isRead =
                 request.method().equals(HttpMethods.GET) || request.method().equals(HttpMethods.HEAD);
         boolean isOpen = OPEN.contains(path) || path.startsWith(OPEN_BELOW);
         RequiredPermission need =
-                !isRequest ? RequiredPermission.CHANGE : isOpen ? RequiredPermission.NOTHING : RequiredPermission.READ;
+                !isRead ? RequiredPermission.CHANGE : isOpen ? RequiredPermission.NOTHING : RequiredPermission.READ;
         return new Wanted(need, path, Optional.empty());
     }
 
@@ -248,7 +254,11 @@ public final class HttpServer {
         return binding.localAddress();
     }
 
-    /** @param timeout the maximum time to wait for requests in progress. After that, their connections are closed */
+    /**
+     * Closes the port.
+     *
+     * @param timeout the maximum time to wait for requests in progress. After that, their connections are closed
+     */
     public CompletionStage<Done> close(Duration timeout) {
         return binding.unbind().thenCompose(unbound -> listener.closeConnections(timeout));
     }

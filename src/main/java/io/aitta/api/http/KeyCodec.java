@@ -40,7 +40,11 @@ import org.apache.pekko.japi.Pair;
 final class KeyCodec {
     static final String TTL_HEADER = "Aitta-TTL-Millis";
 
-    /** @param in {@code query} or {@code header} */
+    /**
+     * An optional parameter of a request for a key.
+     *
+     * @param in where the parameter is sent: {@code query} or {@code header}
+     */
     record Parameter(String in, String name, String description) {}
 
     private static final Parameter TTL =
@@ -53,7 +57,10 @@ final class KeyCodec {
     private static final Parameter IF_NONE_MATCH =
             new Parameter("header", "If-None-Match", "* for a missing key or, in a GET, one version such as \"7\"");
 
-    /** The quotes are optional, because shells remove them. No key has version 0. */
+    /**
+     * Matches an entity tag, which is a key's version. The quotes are optional, because shells remove them. No key has
+     * version 0.
+     */
     private static final Pattern VERSION = Pattern.compile("(\"?)([1-9][0-9]{0,17})\\1");
 
     private static final ApiException NOT_FOUND = ApiException.of(ErrorReason.KEY_NOT_FOUND, "the key does not exist");
@@ -65,7 +72,7 @@ final class KeyCodec {
     private final Optional<Condition> ifNoneMatch;
 
     /**
-     * @param parameters of the query, decoded
+     * @param parameters the decoded query parameters
      * @throws ApiException if a parameter is unknown or repeated, or a header is invalid
      */
     KeyCodec(Method method, HttpRequest request, List<Pair<String, String>> parameters) {
@@ -118,7 +125,9 @@ final class KeyCodec {
         }
     }
 
-    /** The value of a header. Repeated headers are a list (RFC 9110, section 5.3). */
+    /**
+     * The value of a header; empty if it is absent. Repeated headers are joined with commas (RFC 9110, section 5.3).
+     */
     private Optional<String> header(String name) {
         String all = null;
         for (HttpHeader header : request.getHeaders()) {
@@ -129,7 +138,9 @@ final class KeyCodec {
         return Optional.ofNullable(all);
     }
 
-    /** The condition under which a key matches the header. */
+    /**
+     * Parses If-Match or If-None-Match into the condition that a matching key fulfills; empty if the header is absent.
+     */
     private Optional<Condition> entityTag(Parameter parameter) {
         return header(parameter.name).map(value -> {
             if (value.equals("*")) {
@@ -145,7 +156,11 @@ final class KeyCodec {
         });
     }
 
-    /** @throws ApiException if a parameter has an invalid value, or a method other than PUT has a body */
+    /**
+     * Builds the request message of the Kv service.
+     *
+     * @throws ApiException if a parameter has an invalid value, or a method other than PUT has a body
+     */
     Message request(String table, ByteString key, ByteString body) {
         if (method == Method.PUT) {
             var set = SetRequest.newBuilder().setTable(table).setKey(key).setValue(body);
@@ -177,7 +192,10 @@ final class KeyCodec {
                 .or(() -> ifMatch);
     }
 
-    /** 0 means "never" in the request. A computed TTL that has run down to 0 must not turn into that. */
+    /**
+     * Parses the {@code ttl} parameter. The gRPC request encodes "never expires" as 0, so a duration of zero is
+     * rejected: a TTL that a client has computed down to 0 must not make the key permanent.
+     */
     private static long ttlMillis(String text) {
         return text.equals("never")
                 ? 0
@@ -186,7 +204,10 @@ final class KeyCodec {
                         .orElseThrow(() -> invalid(ErrorReason.BAD_TIME_TO_LIVE, TTL));
     }
 
-    /** There is no session level, because HTTP requests carry no log positions. */
+    /**
+     * Parses the {@code consistency} parameter. Session consistency is not offered, because HTTP requests carry no log
+     * positions.
+     */
     private static ReadConsistency consistency(String text) {
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "strong" -> ReadConsistency.READ_CONSISTENCY_STRONG;
@@ -206,7 +227,11 @@ final class KeyCodec {
         return ApiException.inField(reason, parameter.name, parameter.name + " must be " + parameter.description);
     }
 
-    /** @param result the response to {@link #request} */
+    /**
+     * Converts the Kv service's response to an HTTP response.
+     *
+     * @param result the response to the message that {@link #request} has built
+     */
     HttpResponse response(Message result) {
         if (result instanceof SetResponse set) {
             return set.getApplied()

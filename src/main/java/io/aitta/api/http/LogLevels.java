@@ -26,7 +26,7 @@ public final class LogLevels {
     private static final List<String> LEVELS = List.of("TRACE", "DEBUG", "INFO", "WARN", "ERROR", "OFF");
     private static final Pattern NAME = Pattern.compile("[A-Za-z_$][A-Za-z0-9_$]*(\\.[A-Za-z0-9_$]+)*");
     private static final int MAX_NAME = 200;
-    /** The maximum number of loggers. Logback never removes one. */
+    /** The maximum number of loggers. Requests can create loggers, and Logback never removes one. */
     private static final int MAX_LOGGERS = 20_000;
 
     public CompletionStage<ListLoggersResponse> listLoggers(ListLoggersRequest request) {

@@ -38,11 +38,11 @@ public record LoopbackGuard(List<String> ownHosts, boolean everyone) implements 
         if (wanted.need() == RequiredPermission.NOTHING) {
             return Optional.empty();
         }
-        boolean isHere = request.getAttribute(AttributeKeys.remoteAddress)
+        boolean isLocal = request.getAttribute(AttributeKeys.remoteAddress)
                 .flatMap(RemoteAddress::getAddress)
                 .filter(InetAddress::isLoopbackAddress)
                 .isPresent();
-        if (!isHere && !everyone) {
+        if (!isLocal && !everyone) {
             return Optional.of(ApiException.of(
                     ErrorReason.NOT_ON_LOOPBACK,
                     "without tokens, this port serves only clients on its own machine, except at /startup, /ready and"

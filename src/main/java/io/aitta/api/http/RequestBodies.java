@@ -25,7 +25,7 @@ import org.apache.pekko.stream.javadsl.Sink;
 final class RequestBodies {
     /** The minimum time allowed for reading a body, even if the request has a shorter timeout. */
     private static final Duration MIN_TIMEOUT = Duration.ofSeconds(5);
-    /** Larger bodies are not even drained. */
+    /** The maximum number of bytes that are read from any body, even just to discard them. */
     private static final int MAX_DRAINED_BYTES = SizeLimits.DEFAULT_REQUEST;
 
     private final Materializer materializer;
@@ -37,8 +37,8 @@ final class RequestBodies {
     /**
      * Reads the whole body.
      *
-     * @return fails with {@code tooLarge} if it exceeds {@code maxBytes}, or with another {@link ApiException} if it is
-     *     late or incomplete
+     * @return fails with {@code tooLarge} if the body exceeds {@code maxBytes}, or with another {@link ApiException} if
+     *     it is late or incomplete
      */
     CompletionStage<ByteString> read(HttpRequest request, int maxBytes, Duration timeout, ApiException tooLarge) {
         return read(request, maxBytes, timeout, tooLarge, new CompletableFuture<>());
@@ -81,7 +81,10 @@ final class RequestBodies {
         });
     }
 
-    /** Completes when the response may be sent. Never fails: the request is rejected whatever happens to its body. */
+    /**
+     * Drains the body of a rejected request, and completes when the response may be sent. The stage never fails,
+     * because the request is rejected whatever happens to its body.
+     */
     CompletionStage<?> discard(HttpRequest request) {
         // With "Expect: 100-continue", the client sends the body only if the server starts to read it.
         if (request.entity().isKnownEmpty() || request.getHeader("expect").isPresent()) {
@@ -90,7 +93,10 @@ final class RequestBodies {
         return firstBytes(request, 0, MIN_TIMEOUT, new CompletableFuture<>()).exceptionally(failure -> null);
     }
 
-    /** Consumes the body and keeps its beginning. It copies, because tiny chunks would pin whole network buffers. */
+    /**
+     * Consumes the whole body and returns its first {@code count} bytes. The bytes are copied, because tiny chunks
+     * would keep whole network buffers in memory.
+     */
     private CompletionStage<ByteArrayOutputStream> firstBytes(
             HttpRequest request, int count, Duration timeout, CompletionStage<ApiException> abort) {
         var killSwitch = KillSwitches.shared("request-body");

@@ -17,11 +17,11 @@ import org.apache.pekko.util.ByteString;
  * length, holds a chunk until it is complete, and parses all pipelined requests of a network read at once. Parsed text
  * can take 50 times its size.
  *
- * <p>The two must agree on where a body ends, so anything that they could read differently is rejected (RFC 9112,
- * sections 5.2 and 6.3). Chunks are encoded anew, without extensions and trailers. Not thread-safe.
+ * <p>This class and Pekko's parser must agree on where a body ends, so anything that they could read differently is
+ * rejected (RFC 9112, sections 5.2 and 6.3). Chunks are encoded anew, without extensions and trailers. Not thread-safe.
  */
 final class RequestFramer {
-    /** The limit for a head, for the line that begins a chunk, and for the trailers. */
+    /** The maximum size of a request's head, of the size line of a chunk, and of the trailers. */
     static final int MAX_HEAD_BYTES = 16 << 10;
 
     private static final int MAX_PIECE_BYTES = 64 << 10;
@@ -61,11 +61,11 @@ final class RequestFramer {
     private long inputBytes;
 
     private Expecting expecting = Expecting.REQUEST_LINE;
-    /** The lines of the part that is being read; one character for each byte. */
+    /** The text read so far of the current head, chunk size line or trailers. Each byte is stored as one character. */
     private StringBuilder text = new StringBuilder();
 
     private int lineStart;
-    /** The bytes left of the body or chunk; -1 if the head has announced no length. */
+    /** The number of bytes left in the current body or chunk; -1 if the head has announced no length. */
     private long remaining = -1;
 
     private boolean isChunked;
@@ -78,33 +78,34 @@ final class RequestFramer {
         }
     }
 
-    /** Drops the input that has not been looked at. */
+    /** Drops the input that {@link #next} has not processed yet. */
     void discardInput() {
         input.clear();
         inputBytes = 0;
     }
 
-    /** Whether there are bytes that {@link #next} has not looked at. */
+    /** Whether there is input that {@link #next} has not processed yet. */
     boolean hasInput() {
         return !input.isEmpty();
     }
 
-    /** Whether the last head has been returned, and its body is incomplete. */
+    /** Whether the head of the current request has been returned, but its body is not complete yet. */
     boolean isInBody() {
         return expecting != Expecting.REQUEST_LINE && expecting != Expecting.HEADER;
     }
 
     /**
-     * The approximate heap that the input takes, here and once parsed. Pekko may hold two heads: the one that is being
-     * served, and the next.
+     * The approximate heap size of the connection's input: the bytes buffered here, plus Pekko's parsed form of two
+     * heads (the request that is being served, and the next one).
      */
     long heldBytes() {
         return inputBytes + text.capacity() + 2L * maxParsedBytes;
     }
 
     /**
-     * @return the next part; empty if more input is needed
-     * @throws Violation the framer must not be used after that
+     * Returns the next part for Pekko's parser; empty if more input is needed.
+     *
+     * @throws Violation if the input is malformed or too large. The framer must not be used after that
      */
     ByteString next() throws Violation {
         ByteString part = ByteString.emptyByteString();
@@ -122,7 +123,10 @@ final class RequestFramer {
         return part;
     }
 
-    /** Returns a copy, because a slice would keep the whole network buffer alive. */
+    /**
+     * Reads the next piece of a body. The bytes are copied, because a slice would keep the whole network buffer in
+     * memory.
+     */
     private ByteString piece(ByteBuffer bytes) {
         byte[] piece = new byte[(int) Math.min(remaining, Math.min(bytes.remaining(), MAX_PIECE_BYTES))];
         bytes.get(piece);
@@ -139,7 +143,7 @@ final class RequestFramer {
                 : data;
     }
 
-    /** Returns whether the line is complete. */
+    /** Appends input to {@link #text} up to the next line feed. Returns whether the line is complete. */
     private boolean readLine(ByteBuffer bytes) throws Violation {
         while (bytes.hasRemaining()) {
             char next = (char) (bytes.get() & 0xff);
@@ -161,7 +165,7 @@ final class RequestFramer {
         return false;
     }
 
-    /** The last line of the text, without its end. */
+    /** Returns the line that was just completed, without its line terminator. */
     private String takeLine() throws Violation {
         String line = text.substring(lineStart, text.length() - 1);
         lineStart = text.length();
@@ -241,7 +245,7 @@ final class RequestFramer {
         expect(remaining == 0 ? Expecting.TRAILER : Expecting.CHUNK_DATA);
     }
 
-    /** Begins the next part. */
+    /** Switches to the next parser state, and clears the text. */
     private void expect(Expecting next) {
         expecting = next;
         text = new StringBuilder();

@@ -39,8 +39,10 @@ final class RequestReader {
     }
 
     /**
+     * Builds the request message.
+     *
      * @param variables the values of the path's variables, in order
-     * @param query the parameters, decoded
+     * @param query the decoded query parameters
      * @param body JSON, or empty
      * @throws ApiException with the name of the invalid field
      */

@@ -28,8 +28,10 @@ public final class TokenGuard implements HttpGuard {
     private static final int MAX_ENCODED = 2_048;
 
     private final Authorizer access;
-    /** Decides who may read the state of the cluster without a token; empty if nobody may. */
-    private final Optional<HttpGuard> here;
+    /**
+     * Decides which local callers may read the cluster's state without a token; empty if a token is always required.
+     */
+    private final Optional<HttpGuard> loopbackGuard;
 
     /**
      * For a port that listens only on loopback.
@@ -38,7 +40,7 @@ public final class TokenGuard implements HttpGuard {
      */
     public TokenGuard(Authorizer access, String ownHost) {
         this.access = access;
-        this.here = Optional.of(new LoopbackGuard(ownHost));
+        this.loopbackGuard = Optional.of(new LoopbackGuard(ownHost));
     }
 
     /**
@@ -47,14 +49,14 @@ public final class TokenGuard implements HttpGuard {
      */
     public TokenGuard(Authorizer access) {
         this.access = access;
-        this.here = Optional.empty();
+        this.loopbackGuard = Optional.empty();
     }
 
     @Override
     public Verdict judge(HttpRequest request, Wanted wanted) {
         if (wanted.need() == RequiredPermission.NOTHING
                 || wanted.need() == RequiredPermission.READ
-                        && here.filter(guard ->
+                        && loopbackGuard.filter(guard ->
                                         guard.judge(request, wanted).rejection().isEmpty())
                                 .isPresent()) {
             return Verdict.admitted(NOBODY_KNOWS);

@@ -12,16 +12,17 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
-/** Sends a large value in chunks, and keeps it charged until the last one. */
+/** Sends a large value in chunks, and keeps it charged to the memory budget until the last chunk is sent. */
 final class ValueDownload {
     private static final int CHUNK_BYTES = 16 << 10;
 
     private ValueDownload() {}
 
     /**
-     * Returns an equivalent response.
+     * Returns the response with its body split into chunks and charged to the account. A small response is returned as
+     * it is.
      *
-     * @throws ApiException if the account is evicted
+     * @throws ApiException if the memory budget has evicted the account
      */
     static HttpResponse charged(HttpRequest request, HttpResponse response, Account account) {
         if (request.method().equals(HttpMethods.HEAD)

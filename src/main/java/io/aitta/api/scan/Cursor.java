@@ -12,13 +12,14 @@ import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;
 
 /**
- * The position at which a scan continues. It is opaque to clients, and encodes a version, a checksum of the rest, the
- * cluster, the table's epoch, the range's checksum, and the components.
+ * The position at which a scan continues. Clients get it as opaque bytes. Besides the components, these contain a
+ * format version, a checksum, the hash of the cluster id, the topology epoch in which the table was created, and the
+ * checksum of the range, so that a cursor of another scan is rejected.
  *
- * @param slots the scan continues with the first of them, and reads them all from the snapshot, if there is one
+ * @param slots the scan continues at the first of these slots. If there is a snapshot, all of them are read from it
  * @param after the last key that was read; null to start at the beginning of the first slot's bucket
- * @param partition the partition that has the snapshot. It may have been split since
- * @param snapshot empty if there is none yet
+ * @param partition the partition that holds the snapshot. It may have been split since the snapshot was taken
+ * @param snapshot the name of the snapshot; empty if there is none yet
  */
 public record Cursor(SlotRange slots, ByteString after, int partition, String snapshot) {
     private static final byte VERSION = 3;

@@ -30,7 +30,9 @@ record ElementBrowser(RedisCalls redis) {
     private static final int MAX_ELEMENTS = 100;
     private static final int ITEM_BYTES = 256;
 
-    /** The id of a stream's entry, and twenty fields with their values. */
+    /**
+     * The maximum number of items shown for one element: enough for a stream entry's id and twenty field-value pairs.
+     */
     private static final int MAX_ITEMS = 41;
 
     private static final ByteString ENTRY = ByteString.copyFromUtf8("entry");
@@ -49,7 +51,10 @@ record ElementBrowser(RedisCalls redis) {
                         .thenApply(page -> shown(type, page)));
     }
 
-    /** Of a stream, the page has only the entries, as ids with fields. */
+    /**
+     * Reads one page of a collection's elements. For a stream, the page has only the entries, each as its id followed
+     * by its fields.
+     */
     CompletionStage<ElementCodec.Page> page(
             String table, ByteString key, ValueType type, ByteString cursor, int limit, Call call) {
         return execute(table, call, "DUMPPART", key, ValueTypes.name(type), cursor, limit, "BYSCORE")
@@ -72,7 +77,7 @@ record ElementBrowser(RedisCalls redis) {
                 .takeWhile(element -> element.get(0).equals(ENTRY))
                 .map(element -> new Element(element.from(1)))
                 .toList();
-        // Consumer groups follow the entries.
+        // DUMPPART returns a stream's consumer groups after its entries, so the first other element ends the listing.
         return new ElementCodec.Page(entries, entries.size() < page.elements().size() ? ByteString.EMPTY : page.next());
     }
 
@@ -95,7 +100,10 @@ record ElementBrowser(RedisCalls redis) {
         return type;
     }
 
-    /** {@code after} is the number of the type and the cursor of DUMPPART, which means nothing for another type. */
+    /**
+     * Decodes the request's {@code after} field: one byte for the collection's type, followed by the cursor of
+     * DUMPPART. The type is checked, because the key may hold another type by now, for which the cursor is meaningless.
+     */
     private static ByteString cursor(String after, ValueType type) {
         if (after.isEmpty()) {
             return ByteString.EMPTY;

@@ -14,12 +14,16 @@ import java.util.HexFormat;
 final class KeyText {
     private KeyText() {}
 
-    /** @param maxBytes longer input is truncated */
+    /**
+     * Converts bytes to displayable text.
+     *
+     * @param maxBytes input beyond this length is left out
+     */
     static String write(ByteString bytes, int maxBytes) {
         ByteString shown = bytes.size() <= maxBytes ? bytes : wholeCharacters(bytes, maxBytes);
         if (shown.isValidUtf8()) {
             String text = shown.toStringUtf8();
-            if (text.codePoints().noneMatch(KeyText::isUnseen)) {
+            if (text.codePoints().noneMatch(KeyText::isUnprintable)) {
                 return text.replace("\\", "\\\\");
             }
         }
@@ -39,14 +43,18 @@ final class KeyText {
         return bytes.substring(0, end);
     }
 
-    private static boolean isUnseen(int point) {
+    private static boolean isUnprintable(int point) {
         return Character.isISOControl(point)
                 || Character.getType(point) == Character.FORMAT
                 || Character.getType(point) == Character.UNASSIGNED
                 || Character.getType(point) == Character.SURROGATE;
     }
 
-    /** @throws ApiException naming {@code field} if a backslash is followed by anything but a backslash or xHH */
+    /**
+     * Converts text in the format of {@link #write} back to bytes.
+     *
+     * @throws ApiException naming {@code field} if a backslash is followed by anything but a backslash or xHH
+     */
     static ByteString read(String text, String field) {
         var bytes = ByteString.newOutput(text.length());
         int at = 0;

@@ -12,8 +12,9 @@ import java.util.List;
 import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
- * Merges a page of each partition into one page in key order. It ends where the first of them was cut off, because that
- * partition may have the next key. Between calls it never holds more than one page. Thread-safe.
+ * Merges one page from each partition into a single page in key order. The merged page ends at the lowest key at which
+ * any partition's page was cut off, because that partition may hold the very next key. Between calls, this class never
+ * holds more than one page of rows. Thread-safe.
  */
 final class OrderedPage {
     private static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
@@ -24,10 +25,10 @@ final class OrderedPage {
     private final int maxBytes;
     private final Reservation memory;
 
-    /** Cleared by any thread if the client is gone. */
+    /** The rows merged so far. The map is concurrent, because any thread may clear it when the client disconnects. */
     private final ConcurrentSkipListMap<ByteString, Row> rows = new ConcurrentSkipListMap<>(ORDER);
 
-    /** The last key that the page covers; null while no partition has more. */
+    /** The last key that the merged page covers; null as long as no rows are known to follow the page. */
     private ByteString last;
 
     private long bytes;
@@ -39,7 +40,10 @@ final class OrderedPage {
         this.memory = memory;
     }
 
-    /** How many rows to ask a partition for: more than its share, so that it rarely ends the page early. */
+    /**
+     * How many rows to request from the partition that owns these slots. It is more than the partition's proportional
+     * share, so that the partition rarely cuts the merged page short.
+     */
     int rowsFrom(SlotRange slots) {
         return shareOf(maxRows, SPARE_ROWS, slots);
     }
@@ -52,7 +56,7 @@ final class OrderedPage {
         return (int) Math.min(total, 1.5 * total * (slots.last() - slots.first() + 1) / KeyHash.SLOTS + spare);
     }
 
-    /** The part of a span that can still be on the page. */
+    /** Narrows a span to the keys that can still be on the merged page: those up to {@link #last}. */
     synchronized KeySpan narrow(KeySpan span) {
         return last == null
                 ? span

@@ -85,7 +85,8 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
 
     private CompletionStage<ResponseHeader> remove(KeySpan span, TableRoutes table, RequestHeader header, Call call) {
         var acknowledgement = checks.acknowledgement(header);
-        // One stamp for all, so that a child recognizes the retry of what its parent has done.
+        // All partitions get the same write session stamp. If a partition splits before a retry, the new partition then
+        // recognizes the retry as a duplicate of what its parent has already applied.
         var writes = table.writeAll(span.slots(), Operations.deleteRange(span, RequestValidator.stamp(header, 0)));
         return partitions
                 .writeAll(call.inOrder(writes), acknowledgement, call.deadlineNanos())
@@ -97,8 +98,8 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
 
     /**
      * Checks that all partitions have removed the keys. If every partition rejected, nothing has changed. If only some
-     * did, the outcome is unknown. Retrying the request removes the rest, unless a partition rejected its session or
-     * sequence number.
+     * did, the outcome is unknown. Retrying the request removes the rest, unless a partition rejected the request's
+     * write session or sequence number.
      *
      * @throws ApiException if a partition has not removed its keys
      */
@@ -114,7 +115,7 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
                 ApiException error = ApiException.of(rejected);
                 failed++;
                 isUnknown |= error.isOutcomeUnknown();
-                if (worst == null || weight(error) > weight(worst)) {
+                if (worst == null || severity(error) > severity(worst)) {
                     worst = error;
                     worstPartition = responses.get(i).partition().partition();
                 }
@@ -134,11 +135,14 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
     }
 
     /** Ranks errors by severity: non-retryable errors first, then unknown outcomes, then all others. */
-    private static int weight(ApiException error) {
+    private static int severity(ApiException error) {
         return advice(error).equals(AGAIN) ? error.isOutcomeUnknown() ? 1 : 0 : 2;
     }
 
-    /** Advice on how to remove the rest. With a new sequence number, finished partitions are cleared again. */
+    /**
+     * Tells the client how to remove the remaining keys after this error. A request with a new sequence number also
+     * runs again in the partitions that have finished.
+     */
     private static String advice(ApiException error) {
         if (error.reason() == ErrorReason.SESSION_REUSED) {
             return "a retry with this sequence cannot remove the rest; send the request with an unused sequence, which"

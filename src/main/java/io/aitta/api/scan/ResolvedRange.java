@@ -44,11 +44,14 @@ record ResolvedRange(KeySpan span, ByteString tag, SlotRange slots, int checksum
         var slots = tag == null
                 ? span.slots()
                 : KeySpan.ofPrefix(ByteString.copyFrom(keyOf(tag))).slots();
-        // If the prefix contains a whole hash tag, all keys that start with it have this tag.
+        // If the prefix contains a whole hash tag, all keys with that prefix have the tag, so no tag filter is needed.
         return new ResolvedRange(span, common.isPresent() ? null : tag, slots, checksum(table.name(), range));
     }
 
-    /** The same range for an ordered scan, whose cursors mean something else. */
+    /**
+     * The same range for an ordered scan. Its checksum differs, so that an ordered scan rejects the cursors of an
+     * unordered one, and vice versa.
+     */
     ResolvedRange inKeyOrder() {
         return new ResolvedRange(span, tag, slots, ~checksum);
     }
@@ -96,7 +99,7 @@ record ResolvedRange(KeySpan span, ByteString tag, SlotRange slots, int checksum
         }
     }
 
-    /** The shortest key with a tag. */
+    /** The shortest key that has this hash tag: the tag in braces. */
     private static byte[] keyOf(ByteString tag) {
         byte[] key = new byte[tag.size() + 2];
         key[0] = '{';

@@ -29,7 +29,7 @@ import org.apache.pekko.stream.javadsl.Source;
 
 /**
  * Serves scans, page by page or as a stream of pages. The next page of a stream is read when the client has taken the
- * last one. A scan holds one page here; the partitions keep its snapshots.
+ * last one. This node holds at most one page for each scan; the snapshots are kept by the replicas that serve it.
  */
 public record ScanService(PartitionAccess partitions, Routing routing, LimitSettings limits) {
     /** The approximate size of a page, which a scan holds in memory. It may exceed this by one row. */
@@ -40,15 +40,24 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
      */
     private static final int STREAM_PAGE_BYTES = 128 << 10;
 
-    /** An ordered page below this size is filled up, which saves the client a request. */
+    /**
+     * If a merged page of an ordered scan is smaller than this, further reads fill it up, which saves the client a
+     * request.
+     */
     private static final int SHORT_PAGE_BYTES = 32 << 10;
 
     private static final int PAGE_ROWS = 8_192;
     static final int ENTRY_OVERHEAD_BYTES = 160;
-    /** The maximum number of reads for a page. If none has found a key, the page is empty and only moves the cursor. */
+    /**
+     * The maximum number of partition reads for one page. If none of them has found a key, the page is empty and only
+     * advances the cursor.
+     */
     private static final int MAX_READS = 64;
 
-    /** The deadline applies to each page. The client decides how long the whole stream may take. */
+    /**
+     * Serves a scan as a stream of pages. The call's timeout applies to each page separately; the client decides how
+     * long the whole stream may take.
+     */
     public Source<ScanResponse, NotUsed> scan(ScanRequest request, Call call) {
         return Source.unfoldResourceAsync(
                 () -> {
@@ -66,7 +75,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                 });
     }
 
-    /** One page; the response's cursor leads to the next. */
+    /** Serves one page of a scan. The client passes the response's cursor to get the next page. */
     public CompletionStage<ScanResponse> scanPage(ScanRequest request, Call call) {
         return new Scan(request, 0, call.memory()).page(limits.requestBytes(), call.deadlineNanos());
     }
@@ -137,7 +146,10 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
 
         /** A page being filled by sequential reads. */
         private final class Page {
-            /** Charged while the page waits for further reads, and cleared by any thread if the client is gone. */
+            /**
+             * The entries read so far. They are charged to the memory budget while the page waits for further reads,
+             * and any thread may clear them when the client disconnects.
+             */
             private final Queue<ScanEntry> entries = new ConcurrentLinkedQueue<>();
 
             private long chargedBytes;
@@ -157,9 +169,10 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                 return rows.read(rowsLeft, bytesLeft, deadlineNanos)
                         .handle((found, failure) -> {
                             if (failure == null) {
-                                return take(found);
+                                return onRows(found);
                             }
-                            // Return the entries found so far. The next page resumes at the rejected read.
+                            // If an earlier read of this page succeeded, return the entries found so far. The next page
+                            // then repeats the failed read.
                             return reads > 1
                                     ? finish()
                                     : CompletableFuture.<ScanResponse>failedFuture(ApiException.of(failure));
@@ -167,7 +180,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                         .thenCompose(Function.identity());
             }
 
-            private CompletionStage<ScanResponse> take(List<Row> found) {
+            private CompletionStage<ScanResponse> onRows(List<Row> found) {
                 long bytes = 0;
                 for (Row row : found) {
                     entries.add(entry(row));
@@ -176,7 +189,8 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                     bytesLeft -= row.bytes();
                 }
                 boolean isCut = !rows.hasEnded() && rows.cursor().after() != null && !entries.isEmpty();
-                // A merge also ends early if one partition has most of the next keys.
+                // A merge of an ordered scan also stops early if one partition has most of the next keys. Keep filling
+                // the page in that case.
                 boolean isShortMerge =
                         isCut && rows.cursor().snapshot().isEmpty() && chargedBytes + bytes < SHORT_PAGE_BYTES;
                 if (rows.hasEnded()

@@ -34,13 +34,19 @@ import java.util.function.Supplier;
  * learns of it first. Stages fail with an {@link ApiException}. Thread-safe.
  */
 public final class SlotReader {
-    /** The queries in flight for one request. Each takes one of a node's limited snapshots. */
+    /**
+     * The maximum number of queries in flight for one request. Each query takes a snapshot, of which a node allows only
+     * a limited number.
+     */
     private static final int PARALLELISM = 4;
 
     /** Some slots, and the partition that is expected to own them. */
     record Share(int partition, SlotRange slots) {}
 
-    /** Sends a query and processes its reply. The result is false if the query was misrouted. */
+    /**
+     * Sends the query for one share and processes its reply. The result is false if the query was misrouted: the
+     * partition does not own all of the share's slots.
+     */
     interface Attempt extends Function<Share, CompletionStage<Boolean>> {}
 
     private final PartitionAccess partitions;
@@ -60,14 +66,14 @@ public final class SlotReader {
         return table;
     }
 
-    /** The owner of the first of these slots, with those of them that it owns. */
+    /** Returns the partition that owns the first of these slots, together with the part of the range that it owns. */
     Share firstShareOf(SlotRange slots) {
         var routes = table;
         int owner = routes.idOfSlot(slots.first()).partition();
         return new Share(owner, slots.intersection(routes.slotsOf(owner)).orElseThrow());
     }
 
-    /** Continues with newer routes, after a misrouted query. */
+    /** Handles a misrouted query: refreshes the table's routes, and then calls {@code retry}. */
     <T> CompletionStage<T> redirect(long deadlineNanos, Supplier<CompletionStage<T>> retry) {
         return routing.refresh(table, deadlineNanos).thenCompose(newer -> {
             synchronized (this) {
@@ -77,7 +83,10 @@ public final class SlotReader {
         });
     }
 
-    /** Makes attempts, several at a time, until exactly one has succeeded for each of the slots. */
+    /**
+     * Runs {@code attempt} for each partition that owns some of these slots, several at a time. Misrouted attempts are
+     * repeated with newer routes, so each slot is served exactly once.
+     */
     CompletionStage<Void> forEach(SlotRange slots, long deadlineNanos, Attempt attempt) {
         var routes = table;
         var owned = routes.partitionsIn(slots).mapToObj(routes::slotsOf).toList();
@@ -101,7 +110,7 @@ public final class SlotReader {
         });
     }
 
-    /** @return null if the query was misrouted */
+    /** Reads one page from a partition. The stage's result is null if the query was misrouted. */
     CompletionStage<ScanReply.Page> scan(int partition, ScanQuery query, long deadlineNanos) {
         return partitions
                 .scan(table.id(partition), query, freshness.in(table).of(partition), deadlineNanos)
@@ -164,7 +173,7 @@ public final class SlotReader {
         }
     }
 
-    /** The log indexes at which partitions were read since the last call. */
+    /** Returns the log index at which each partition was read since the last call, and forgets these indexes. */
     List<Position> takePositions() {
         return indexes.keySet().stream()
                 .map(partition -> RoutingTable.position(table.id(partition), indexes.remove(partition)))

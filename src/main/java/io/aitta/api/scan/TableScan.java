@@ -18,12 +18,13 @@ import java.util.function.Supplier;
 
 /**
  * A scan in progress, for every API. It goes through the buckets in order, and through each by key, so its position
- * means the same after a split. It reads a partition from one snapshot, with all slots that it had at that time.
+ * means the same after a split. It reads a partition from one snapshot, covering all slots that the partition owned
+ * when the snapshot was taken.
  *
- * <p>An ordered scan of several partitions needs all of them for each page ({@link OrderedPage}). It keeps no snapshots,
- * because one such scan could take all that a node allows.
+ * <p>An ordered scan of several partitions needs all of them for each page ({@link OrderedPage}). It keeps no
+ * snapshots, because with one for each partition, a single scan could use up all snapshots that a node allows.
  *
- * <p>One read at a time. Any thread may call {@link #releaseSnapshots}.
+ * <p>Only one read may be in progress at a time. Any thread may call {@link #releaseSnapshots}.
  */
 public final class TableScan {
     private final SlotReader reader;
@@ -31,12 +32,15 @@ public final class TableScan {
     private final ScanRequest options;
     private final Reservation memory;
 
-    /** Null after the end. */
+    /** Where the next read begins; null after the end of the scan. */
     private volatile Cursor cursor;
 
     private boolean releasesSnapshots;
 
-    /** @param options only its flags count */
+    /**
+     * @param options the source of the flags {@code keys_only}, {@code ordered} and {@code relaxed}. Its other fields
+     *     are ignored
+     */
     TableScan(SlotReader reader, ResolvedRange range, ScanRequest options, Cursor cursor, Reservation memory) {
         this.reader = reader;
         this.range = range;
@@ -48,7 +52,7 @@ public final class TableScan {
     /**
      * A scan without values that keeps no snapshot between reads.
      *
-     * @param after a key of the bucket; null to start at its beginning
+     * @param after the key in {@code bucket} after which the scan starts; null to start at the beginning of the bucket
      */
     public static TableScan ofKeys(SlotReader reader, KeySpan span, int bucket, ByteString after) {
         var scan = keysFrom(reader, span, bucket, after);
@@ -82,14 +86,14 @@ public final class TableScan {
         return cursor;
     }
 
-    /** The next rows, which may be none even if more follow. A read that fails leaves the position as it was. */
+    /** Reads the next rows. The list can be empty even if more rows follow. A failed read does not move the cursor. */
     public CompletionStage<List<Row>> read(int maxRows, int maxBytes, long deadlineNanos) {
         Supplier<CompletionStage<List<Row>>> retry = () -> read(maxRows, maxBytes, deadlineNanos);
         var from = cursor;
         var rest = new SlotRange(from.slots().first(), range.slots().last());
         var share = from.snapshot().isEmpty() ? reader.firstShareOf(rest) : new Share(from.partition(), from.slots());
         if (share.partition() >= reader.table().partitions()) {
-            // The cursor is from a node that knew of a split.
+            // The cursor names a partition that this node does not know yet: it came from a node that has seen a split.
             return reader.redirect(deadlineNanos, retry);
         }
         if (options.getOrdered() && !share.slots().equals(rest)) {
@@ -98,7 +102,8 @@ public final class TableScan {
         var query = query(range.span(), share, from, maxRows, maxBytes);
         return reader.scan(share.partition(), query, deadlineNanos).thenCompose(page -> {
             if (page == null) {
-                // A snapshot always has its slots, so there was none, or a relaxed scan has lost it.
+                // The query was misrouted. A snapshot never loses slots, so either the scan had no snapshot, or it is
+                // relaxed and its snapshot has expired. Continue at the slots' current owner.
                 moveTo(Cursor.at(rest, from.after()));
                 return share.equals(reader.firstShareOf(rest)) ? reader.redirect(deadlineNanos, retry) : retry.get();
             }
@@ -159,7 +164,7 @@ public final class TableScan {
                 false);
     }
 
-    /** Releases the snapshot, and that of each read that completes later. */
+    /** Releases the current snapshot. From now on, every read releases its snapshot as soon as it completes. */
     public synchronized void releaseSnapshots() {
         releasesSnapshots = true;
         moveTo(cursor);

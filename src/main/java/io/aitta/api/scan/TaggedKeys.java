@@ -30,15 +30,18 @@ import java.util.function.Function;
  * The keys in a range that share a hash tag. They are not contiguous in key order, so they are found by paging through
  * a snapshot of their bucket. If the snapshot is lost, the request fails rather than continuing on another one.
  *
- * @param part must have a hash tag, and so only one slot
+ * @param part the range. It must have a hash tag, and therefore covers only one slot
  */
 record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
     static final int PAGE_ROWS = 512;
     /** The size limit for the keys and values in a page. It may be exceeded by one row. */
     static final int PAGE_BYTES = 256 << 10;
 
-    /** A FAST delete is acknowledged before its outcome is known, so the key is assumed to have existed. */
-    private static final Outcome ORDERED = Outcome.newBuilder()
+    /**
+     * The outcome assumed for a FAST delete, which is acknowledged before its real outcome is known: the key existed
+     * and was removed.
+     */
+    private static final Outcome ASSUMED_DELETED = Outcome.newBuilder()
             .setDelete(DeleteResponse.newBuilder().setExisted(true).setApplied(true))
             .build();
 
@@ -73,7 +76,10 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
                 .thenCompose(rows -> visitor.apply(rows).thenCompose(done -> visitRest(scan, visitor)));
     }
 
-    /** The client did not ask for a scan, so SCAN_EXPIRED becomes a retryable error. */
+    /**
+     * Converts SCAN_EXPIRED to a retryable error, because the client did not ask for a scan and has no cursor. Other
+     * errors are returned unchanged.
+     */
     private static ApiException retryable(ApiException error) {
         return error.reason() == ErrorReason.SCAN_EXPIRED
                 ? ApiException.of(
@@ -86,8 +92,8 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
      * Removes all keys, page by page. Each key is removed only if it still has the version that the scan has seen, so
      * later writes are kept. Some removals may fail while others succeed.
      *
-     * <p>The writes have no session, because they are idempotent: a removal that arrives late finds another version, or
-     * no key.
+     * <p>The writes need no write session, because they are idempotent: a removal that arrives late finds another
+     * version, or no key.
      *
      * @return the log indexes that were read or written; fails with an {@link ApiException}
      */
@@ -104,7 +110,7 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
                     }
                     return partitions
                             .writeAll(call.inOrder(writes), acknowledgement, call.deadlineNanos())
-                            .thenAccept(removal::take);
+                            .thenAccept(removal::onResponses);
                 })
                 .handle((done, failure) -> {
                     if (failure != null) {
@@ -119,14 +125,17 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
     private final class Removal {
         /** The number of removed keys. With FAST, the number of removals that the primary has put into its log. */
         private long removed;
-        /** The last write to each partition: the tag's slot may be split off meanwhile. */
+        /**
+         * The log position of the last write, by partition. There can be several partitions, because a split may move
+         * the tag's slot during the removal.
+         */
         private final Map<Integer, Position> positions = new TreeMap<>();
 
-        void take(List<Response> done) {
+        void onResponses(List<Response> done) {
             ApiException worst = null;
             for (Response response : done) {
                 try {
-                    DeleteResponse outcome = PartitionRequest.outcome(response.reply(), ORDERED, call)
+                    DeleteResponse outcome = PartitionRequest.outcome(response.reply(), ASSUMED_DELETED, call)
                             .getDelete();
                     if (outcome.getExisted() && outcome.getApplied()) {
                         removed++;

@@ -9,8 +9,8 @@ import java.util.OptionalInt;
 
 /**
  * The file {@code cluster-version} of a data directory: the highest cluster version that its node has known, as a line
- * of text. Every release can read it, whatever has become of the other formats. It is missing until the node has
- * received its first topology.
+ * of text. Its format never changes, so every release can read it before touching any other file. It is missing until
+ * the node has received its first topology.
  */
 public final class ClusterVersionFile {
     private static final String NAME = "cluster-version";

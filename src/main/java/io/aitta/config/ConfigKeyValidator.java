@@ -24,7 +24,10 @@ final class ConfigKeyValidator {
     private static final String BY_RETENTION =
             "aitta.replication.retention-size now limits the binlogs of the whole node";
 
-    /** Settings of release 0.1.0, and what has replaced them. Rejecting them would stop a rolling upgrade. */
+    /**
+     * Settings of release 0.1.0 that no longer have an effect, each with the explanation for the warning. They are
+     * still accepted, because rejecting them would stop a rolling upgrade.
+     */
     private static final Map<String, String> RETIRED = Map.of(
             "aitta.replication.resident-bytes", BY_HEAP_BUDGET,
             "aitta.replication.queued-write-bytes", BY_HEAP_BUDGET,
@@ -34,7 +37,7 @@ final class ConfigKeyValidator {
     private final ConfigObject reference;
     private final List<String> paths = new ArrayList<>();
 
-    /** @param reference the merged reference.conf, resolved */
+    /** @param reference the resolved default configuration, which has all valid keys */
     ConfigKeyValidator(ConfigObject reference) {
         this.reference = reference;
         collect(reference.toConfig().getObject(ROOT), ROOT);

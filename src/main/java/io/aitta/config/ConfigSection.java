@@ -22,7 +22,10 @@ public final class ConfigSection {
         this.path = path;
     }
 
-    /** @param root resolved, and holding all keys of the section (reference.conf gives the defaults) */
+    /**
+     * @param root the whole resolved configuration. It must have all keys of the section, which reference.conf ensures
+     * @param path the name of the section, such as {@code aitta.grpc}
+     */
     public static ConfigSection of(Config root, String path) {
         return new ConfigSection(root, path);
     }
@@ -36,11 +39,11 @@ public final class ConfigSection {
     }
 
     public int integer(String key, int min, int max) {
-        String right = String.format(Locale.ROOT, "a whole number from %,d to %,d", min, max);
-        return between((long) min, (long) max, key, right, root::getLong).intValue();
+        String expected = String.format(Locale.ROOT, "a whole number from %,d to %,d", min, max);
+        return between((long) min, (long) max, key, expected, root::getLong).intValue();
     }
 
-    /** A port from 1 to 65,535; absent if the value is {@code word}. */
+    /** Reads a port from 1 to 65,535. The result is empty if the value is {@code word}, such as {@code off}. */
     public OptionalInt portUnless(String word, String key) {
         return portUnless(word, key, 1);
     }
@@ -51,16 +54,16 @@ public final class ConfigSection {
     }
 
     private OptionalInt portUnless(String word, String key, long min) {
-        String right = "a port from " + min + " to 65,535, or " + word;
+        String expected = "a port from " + min + " to 65,535, or " + word;
         return string(key).equals(word)
                 ? OptionalInt.empty()
                 : OptionalInt.of(
-                        between(min, 65_535L, key, right, root::getLong).intValue());
+                        between(min, 65_535L, key, expected, root::getLong).intValue());
     }
 
     public double number(String key, double min, double max) {
-        String right = "a number from " + min + " to " + max;
-        return between(min, max, key, right, root::getDouble);
+        String expected = "a number from " + min + " to " + max;
+        return between(min, max, key, expected, root::getDouble);
     }
 
     /** A size such as {@code 512 KiB}. */
@@ -70,14 +73,14 @@ public final class ConfigSection {
 
     /** A size that may exceed 2 GiB. */
     public long longBytes(String key, long min, long max) {
-        String right = String.format(Locale.ROOT, "a size from %,d to %,d bytes, such as \"512 KiB\"", min, max);
-        return between(min, max, key, right, root::getBytes);
+        String expected = String.format(Locale.ROOT, "a size from %,d to %,d bytes, such as \"512 KiB\"", min, max);
+        return between(min, max, key, expected, root::getBytes);
     }
 
     /** A duration such as {@code 5 s}. */
     public Duration duration(String key, Duration min, Duration max) {
-        String right = "a time from " + spell(min) + " to " + spell(max) + ", such as \"" + spell(max) + "\"";
-        return between(min, max, key, right, root::getDuration);
+        String expected = "a time from " + spell(min) + " to " + spell(max) + ", such as \"" + spell(max) + "\"";
+        return between(min, max, key, expected, root::getDuration);
     }
 
     public List<String> strings(String key) {
@@ -88,23 +91,23 @@ public final class ConfigSection {
      * Throws unless {@code holds}, naming the key and the expected value. Use it for constraints that span several
      * settings.
      */
-    public void require(boolean holds, String key, String right) {
+    public void require(boolean holds, String key, String expected) {
         if (!holds) {
-            throw new ConfigException(describe(key) + ": must be " + right);
+            throw new ConfigException(describe(key) + ": must be " + expected);
         }
     }
 
-    private <T extends Comparable<T>> T between(T min, T max, String key, String right, Function<String, T> reader) {
-        T value = read(key, right, reader);
-        require(value.compareTo(min) >= 0 && value.compareTo(max) <= 0, key, right);
+    private <T extends Comparable<T>> T between(T min, T max, String key, String expected, Function<String, T> reader) {
+        T value = read(key, expected, reader);
+        require(value.compareTo(min) >= 0 && value.compareTo(max) <= 0, key, expected);
         return value;
     }
 
-    private <T> T read(String key, String right, Function<String, T> reader) {
+    private <T> T read(String key, String expected, Function<String, T> reader) {
         try {
             return reader.apply(path + "." + key);
         } catch (com.typesafe.config.ConfigException failure) {
-            throw new ConfigException(describe(key) + ": must be " + right, failure);
+            throw new ConfigException(describe(key) + ": must be " + expected, failure);
         }
     }
 

@@ -24,7 +24,10 @@ import java.util.Optional;
  * the directory, and is on disk before the node uses it.
  */
 public final class DataDirectory implements AutoCloseable {
-    /** What to do about a data directory that cannot be used. It must be true for a node without peers too. */
+    /**
+     * The advice that ends error messages about an unusable data directory. It must also be correct for a node that has
+     * no peers.
+     */
     public static final String RECOVERY_ADVICE = "Restore the data directory as a whole from a copy, or keep it and"
             + " start the node with an empty one. It then gets a table from other nodes only if"
             + " they have replicas of it; any other table must come from a backup ('aitta restore'). If the store is intact, 'aitta backup salvage' makes one from it";
@@ -49,7 +52,7 @@ public final class DataDirectory implements AutoCloseable {
     /**
      * Creates the directory if it does not exist, locks it, and reads or creates its identity.
      *
-     * @param nodeId absent: the stored one, or a new one
+     * @param nodeId the configured node id. If empty, the directory's stored id is used, or a new one is generated
      * @throws ResourceUnavailableException if the directory is in use, not writable, full or corrupt, or has a cluster
      *     version that this release does not support; the message says which
      * @throws ConfigException if the directory belongs to another node
@@ -81,7 +84,10 @@ public final class DataDirectory implements AutoCloseable {
         return identity;
     }
 
-    /** Keeps the node id, but makes this another directory in the eyes of the cluster. Returns when that is durable. */
+    /**
+     * Gives the directory a new incarnation under the same node id, so that the cluster treats it as a replaced disk.
+     * Returns when the new identity is durable.
+     */
     public void renewIncarnation() throws IOException {
         identity = create(path, identity.nodeId());
     }
@@ -122,7 +128,7 @@ public final class DataDirectory implements AutoCloseable {
             if (Files.exists(directory.resolve("store/CURRENT"))
                     || Files.exists(directory.resolve("journal/segments.manifest"))
                     || Files.exists(directory.resolve("journal/journal.mv.db"))) {
-                // A node with a new identity could not use the data.
+                // Do not create a new identity: a node with that identity could not use the existing data.
                 throw new ResourceUnavailableException(
                         "data directory " + directory + " holds the data of a node, but its identity, "
                                 + file

@@ -10,11 +10,12 @@ import java.util.OptionalInt;
  * How clients outside the nodes' network reach this node, such as through published ports or NAT; the section
  * {@code aitta.external}. The node only advertises this address, and does not listen on it.
  *
- * @param grpcPort absent: the port on which the node listens. The same holds for the others
+ * @param grpcPort the advertised gRPC port; empty to advertise the port on which the node listens. The other ports work
+ *     in the same way
  */
 public record ExternalSettings(
         String host, OptionalInt grpcPort, OptionalInt httpPort, OptionalInt redisPort, OptionalInt sentinelPort) {
-    /** Empty if the node has no external address. */
+    /** Reads the section; empty if the node has no external address. */
     static Optional<ExternalSettings> read(ConfigSection section) {
         if (section.string("host").isEmpty()) {
             for (String port : List.of("grpc-port", "http-port", "redis-port", "sentinel-port")) {

@@ -21,17 +21,20 @@ public final class FileDescriptorLimit {
         return most < 0 ? Integer.MAX_VALUE : (int) Math.min(most, Integer.MAX_VALUE);
     }
 
-    /** The share for connections of clients: half of the limit. */
+    /** Caps a number of client connections at half of the limit. */
     public static int forClients(int wanted) {
         return share(wanted, 2);
     }
 
-    /** The share for files of the store: a quarter. */
+    /** Caps the number of files that the store keeps open at a quarter of the limit. */
     public static int forStore(int wanted) {
         return share(wanted, 4);
     }
 
-    /** The share for connections to the HTTP port: an eighth. The rest is for other nodes and the journal. */
+    /**
+     * Caps the number of connections to the HTTP port at an eighth of the limit. The last eighth is left for
+     * connections to other nodes and for the journal.
+     */
     public static int forHttp(int wanted) {
         return share(wanted, 8);
     }

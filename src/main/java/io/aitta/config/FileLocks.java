@@ -16,8 +16,9 @@ import java.util.function.Function;
  */
 public final class FileLocks {
     /**
-     * The locks of this process, by real path. Trying a lock twice would lose it: closing any descriptor of a file
-     * releases all POSIX locks that the process has on it.
+     * The locks of this process, by real path. They are tracked here, because opening a locked file a second time to
+     * test its lock would lose that lock: closing any descriptor of a file releases all POSIX locks that the process
+     * has on it.
      */
     private static final Map<Path, FileChannel> HELD = new HashMap<>();
 
@@ -27,7 +28,7 @@ public final class FileLocks {
      * Locks a file, and creates it if it does not exist.
      *
      * @param inUse creates the error if the file is already locked; its argument is whether this process holds the lock
-     * @return closing it releases the lock
+     * @return the open file; closing it releases the lock
      */
     public static synchronized FileChannel lock(Path file, Function<Boolean, RuntimeException> inUse)
             throws IOException {

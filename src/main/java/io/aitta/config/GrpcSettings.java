@@ -5,7 +5,7 @@ import java.time.Duration;
 /**
  * The gRPC port; the section {@code aitta.grpc}.
  *
- * @param port 0: any free port
+ * @param port the port to listen on; 0 for any free port
  * @param connections the maximum number of client connections
  * @param defaultDeadline the deadline of requests that have none
  * @param maxDeadline longer deadlines are capped at this
@@ -19,10 +19,16 @@ public record GrpcSettings(
         Duration maxDeadline,
         Duration idleTimeout,
         int maxMessageBytes) {
-    /** What the default deadline allows for waiting, such as for a failover or for another slow request. */
+    /**
+     * The automatic default deadline is the execution time limit plus this allowance for waiting, such as for a
+     * failover or behind another slow request.
+     */
     private static final Duration WAITING_TIME = Duration.ofSeconds(5);
 
-    /** For the header of a request, and the encoding of its keys and values. */
+    /**
+     * A gRPC message may exceed {@code request-bytes} by this much, for its header and the encoding of its keys and
+     * values.
+     */
     private static final int OVERHEAD_BYTES = 1 << 20;
 
     static GrpcSettings read(ConfigSection section, Duration executionTime, LimitSettings limits) {

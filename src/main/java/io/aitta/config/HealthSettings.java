@@ -8,8 +8,8 @@ import java.time.Duration;
  *
  * @param slowFsync a disk whose fsync is faster is never considered slow
  * @param removeAfter a member that is unreachable for this long is removed from the Pekko cluster
- * @param hungAfter the node is not alive if a disk does not respond for this long
- * @param minFreeBytes the node is not ready if a disk has less free space
+ * @param hungAfter {@code /alive} fails if a disk does not respond for this long
+ * @param minFreeBytes {@code /ready} fails if a disk has less free space
  * @param reserveBytes writes that add data are rejected if a disk has less free space; at least {@code minFreeBytes},
  *     or 0 to derive it from the size of the disk. See {@link #reserveFor}
  */
@@ -17,7 +17,7 @@ public record HealthSettings(
         Duration slowFsync, Duration removeAfter, Duration hungAfter, long minFreeBytes, long reserveBytes) {
     private static final long MIB = 1 << 20;
     private static final long DEFAULT_RESERVE = 512 * MIB;
-    /** What a disk needs besides the reserve, for the first files of the journal and the store. */
+    /** The minimum disk space beyond the reserve, which the first files of the journal and the store need. */
     private static final long MIN_USABLE_BYTES = 64 * MIB;
 
     public static HealthSettings read(Settings settings) {
@@ -37,9 +37,9 @@ public record HealthSettings(
     }
 
     /**
-     * The reserve in bytes, on a node whose smallest disk has this size.
+     * Returns the reserve in bytes, for a node whose smallest disk has {@code diskBytes} in total.
      *
-     * @throws ConfigException if the node could not accept writes however much data was deleted
+     * @throws ConfigException if the disk is so small that the node would reject writes even without any data
      */
     public long reserveFor(Path directory, long diskBytes) {
         long reserve =

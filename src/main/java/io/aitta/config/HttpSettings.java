@@ -3,7 +3,7 @@ package io.aitta.config;
 /**
  * Health and administration over HTTP; the section {@code aitta.http}.
  *
- * @param port 0: any free port
+ * @param port the port to listen on; 0 for any free port
  */
 public record HttpSettings(int port) {
     static HttpSettings read(ConfigSection section) {

@@ -7,9 +7,9 @@ import io.aitta.common.SizeLimits;
  * The limits for a single request, and for all requests of a node together; the section {@code aitta.limits}.
  * reference.conf describes each limit, and the error when it is exceeded.
  *
- * @param valueBytes the largest value, element or published message
- * @param requestBytes the largest request, change or reply
- * @param memoryBytes the memory budget for all clients; 0: a quarter of the heap
+ * @param valueBytes the maximum size of a value, element or published message
+ * @param requestBytes the maximum size of a request, change or reply
+ * @param memoryBytes the memory budget for all clients; 0 for a quarter of the heap
  */
 public record LimitSettings(
         int keyBytes,
@@ -21,18 +21,27 @@ public record LimitSettings(
         int watchStreams,
         int pipelineStreams,
         int pipelineCalls) {
-    /** A sorted set stores a member twice, and a hash field may have a name and a value of maximum size. */
+    /**
+     * The request size limit must be at least this multiple of the value size limit. A sorted set stores each member
+     * twice, and a hash field may have both a name and a value of maximum size.
+     */
     private static final int VALUES_PER_REQUEST = 4;
 
-    /** A primary has up to eight copies of a write, and is also a secondary of other partitions. */
+    /**
+     * The heap must be at least this multiple of the request size limit. A primary holds up to eight copies of a write,
+     * and its node is also a secondary of other partitions.
+     */
     private static final int REQUESTS_PER_HEAP = 16;
 
-    /** A database makes further copies. */
+    /**
+     * Replaces {@link #REQUESTS_PER_HEAP} in the automatic limit if the journal is a SQL database, which makes further
+     * copies of a write.
+     */
     private static final int REQUESTS_PER_HEAP_WITH_SQL = 64;
 
     private static final int REQUESTS_PER_BUDGET = 4;
 
-    /** Whether a request may be smaller than by default. */
+    /** Whether the request size limit is below its default, because of a small heap or a setting. */
     public boolean isLowered() {
         return requestBytes < SizeLimits.DEFAULT_REQUEST;
     }
@@ -49,7 +58,10 @@ public record LimitSettings(
         }
     }
 
-    /** At least what {@code -Xmx} says: some collectors do not report their survivor space. */
+    /**
+     * The maximum heap size plus an eighth. Some collectors leave their survivor space out of the reported size, and
+     * the result must not be below {@code -Xmx}.
+     */
     private static long heapBytes() {
         long reported = HeapShare.heapBytes();
         return reported + reported / 8;
@@ -87,7 +99,7 @@ public record LimitSettings(
         return limits;
     }
 
-    /** 0 for {@code auto}. */
+    /** Reads a size in bytes; 0 if the setting is {@code auto}. */
     private static int size(ConfigSection section, String key, int max) {
         return section.string(key).equals("auto") ? 0 : section.bytes(key, 1, max);
     }

@@ -20,7 +20,7 @@ public final class LocalPaths {
     public static Path of(String name) {
         var url = URL.matcher(name);
         if (url.lookingAt()) {
-            // The rest may have a password.
+            // Show only the scheme, because the rest of the URL may contain a password.
             throw new ConfigException("'" + url.group() + "...' is a URL, but only local files and directories are"
                     + " supported: give a path, and mount the remote storage there or copy the files");
         }

@@ -15,7 +15,7 @@ public final class Logback {
         System.getProperties().putIfAbsent("logback.configurationFile", "aitta-logback.xml");
     }
 
-    /** Whether SLF4J logs to Logback. If not, its classes may be missing. */
+    /** Whether SLF4J logs to Logback. If not, Logback's classes may be missing from the class path. */
     public static boolean isInUse() {
         return LoggerFactory.getILoggerFactory().getClass().getName().equals("ch.qos.logback.classic.LoggerContext");
     }

@@ -7,7 +7,7 @@ import io.aitta.common.NodeId;
  *
  * @param nodeId the node's stable name
  * @param incarnation 16 hex digits, created with the directory. A node with a new directory has another incarnation,
- *     even under the same name, because it no longer knows its votes and promises
+ *     even under the same name, because it has lost its Raft votes and the log entries that it acknowledged
  */
 public record NodeIdentity(NodeId nodeId, String incarnation) {
     @Override

@@ -15,15 +15,16 @@ import java.util.regex.Pattern;
 /**
  * The identity and location of this node; the section {@code aitta.node}.
  *
- * @param id absent: the id in the data directory, or a new one
+ * @param id the configured node id. If empty, the id in the data directory is used, or a new one is generated
  * @param dataDir the directory for all data of the node
  * @param host the name or address by which other nodes, and clients in their network, reach this one
  * @param bind the name or address on which all ports listen; may be a wildcard address
  * @param clusterPort the port for cluster membership and requests between nodes; 0 means any free port
  * @param replicationPort the port for messages between replicas; 0 means any free port
- * @param seeds HOST:PORT of cluster ports; empty: this node bootstraps a cluster, or waits to be joined
- * @param relocated whether the node may start at a new address without a node that it remembers among its seeds
- * @param waitForPeers how long a restarted minority waits for nodes that may be running
+ * @param seeds the cluster ports of other nodes, as HOST:PORT. If there are none, this node bootstraps a cluster, or
+ *     waits to be joined
+ * @param relocated whether the node may start at a new address even if its seeds include no node of its former cluster
+ * @param waitForPeers how long restarted nodes that are a minority wait for the other nodes, which may still be running
  * @param rejoinIfRemoved whether a removed node sets its data aside and joins as a new one, instead of exiting
  * @param zone the node's location; the replicas of a partition are spread over zones
  * @param weight the node's share of the replicas, compared with other nodes; 0 for none
@@ -78,7 +79,11 @@ public record NodeSettings(
         return advertisedHost(section, "other nodes and clients");
     }
 
-    /** Reads the key {@code host}, which cannot be a wildcard address, because {@code others} connect to it. */
+    /**
+     * Reads the key {@code host}, which must not be a wildcard address, because it is advertised.
+     *
+     * @param others who connects to this address, for the error message
+     */
     static String advertisedHost(ConfigSection section, String others) {
         String host = withoutBrackets(section.string("host"));
         section.require(
@@ -118,7 +123,7 @@ public record NodeSettings(
         return List.copyOf(seeds);
     }
 
-    /** Other nodes and clients parse addresses by the same rules. */
+    /** Whether the text is a valid HOST:PORT, by the same rules that other nodes and clients use to parse addresses. */
     private static boolean isHostAndPort(String text) {
         try {
             var address = new URI("aitta://" + text);

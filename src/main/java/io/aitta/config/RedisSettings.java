@@ -6,12 +6,13 @@ import java.util.OptionalInt;
  * The port for Redis clients; the section {@code aitta.redis}.
  *
  * @param enabled whether the port is open
- * @param port 0: any free port
+ * @param port the port to listen on; 0 for any free port
  * @param connections the maximum number of client connections
- * @param externalListener a second port, whose clients are told the external addresses while those of {@code port} are
- *     told the internal ones; absent: all clients are told the external addresses
+ * @param externalListener a second port to listen on. Its clients are told the nodes' external addresses, while the
+ *     clients of {@code port} are told the internal ones. If empty, all clients are told the external addresses
  * @param estimateDbsize whether DBSIZE replies with an estimate for a large table, instead of counting its keys
- * @param followerReads whether a connection begins as after READONLY while this node is outside the cluster's voter zones
+ * @param followerReads whether new connections start in READONLY mode, which allows reads from nearby replicas, while
+ *     this node is outside the cluster's voter zones
  */
 public record RedisSettings(
         boolean enabled,

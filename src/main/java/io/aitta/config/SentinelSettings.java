@@ -3,9 +3,10 @@ package io.aitta.config;
 import java.util.OptionalInt;
 
 /**
- * The port that is only a Redis Sentinel; the section {@code aitta.sentinel}. It is open only if the Redis port is.
+ * The port that serves only Redis Sentinel commands; the section {@code aitta.sentinel}. It is open only if the Redis
+ * port is.
  *
- * @param port 0: any free port; absent: none
+ * @param port the port to listen on; 0 for any free port, and empty for no Sentinel port
  * @param externalListener a second Sentinel port, whose clients are told the external addresses; see
  *     {@link RedisSettings#externalListener}
  */

@@ -36,7 +36,7 @@ public record Settings(
      * application.
      */
     private static final String WIRING = "aitta/application.conf";
-    /** The keys that options of {@code serve} set. */
+    /** The configuration key that each option of {@code serve} sets. */
     private static final Map<String, String> FLAGS = Map.ofEntries(
             Map.entry("--node-id", "aitta.node.id"),
             Map.entry("--data-dir", "aitta.node.data-dir"),

@@ -43,7 +43,7 @@ public record SettingsReport(Config config) {
     /**
      * Returns the settings, sorted by key.
      *
-     * @param prefix such as {@code aitta.limits}; empty: all of {@code aitta}
+     * @param prefix the key or section to list, such as {@code aitta.limits}; empty for all of {@code aitta}
      */
     static List<ConfigEntry> of(Config config, String prefix) {
         return config.getConfig(ROOT).atPath(ROOT).entrySet().stream()

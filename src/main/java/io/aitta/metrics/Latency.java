@@ -32,7 +32,8 @@ public final class Latency {
             counts[i] += upTo - below;
             below = upTo;
         }
-        // The buckets are read one after the other: a request that completes meanwhile may be missing in the count.
+        // The snapshot is not atomic: a request that completes meanwhile may be in a bucket but not in the total count,
+        // which would make the difference negative.
         counts[BOUNDS_MILLIS.length] += Math.max(0, snapshot.count() - below);
     }
 
@@ -40,7 +41,7 @@ public final class Latency {
      * Estimates a latency quantile, interpolating linearly within a bucket.
      *
      * @param counts number of requests in each bucket
-     * @param share such as 0.99
+     * @param share the quantile, such as 0.99
      * @return milliseconds; 0 if there were no requests; at most the last bound
      */
     public static double quantileMillis(long[] counts, double share) {

@@ -14,9 +14,9 @@ import java.util.Queue;
 import java.util.function.LongSupplier;
 
 /**
- * The heap that stays in use after garbage collection: the lowest such value of the last minute. A single value would not
- * do, because most collections leave the garbage of the old generation, and a large request fills the heap for a moment.
- * Thread-safe.
+ * The heap that stays in use after garbage collection: the lowest such value of the last minute. A single measurement
+ * would be misleading, because most collections leave the garbage in the old generation, and a large request fills the
+ * heap for a moment. Thread-safe.
  */
 public final class LiveHeap {
     static final int SAMPLES = 60;
@@ -32,12 +32,12 @@ public final class LiveHeap {
         this.afterLastCollection = afterLastCollection;
     }
 
-    /** Call it about once a second. */
+    /** Records the heap in use after the last collection. Call this about once a second. */
     public synchronized void sample() {
         samples.add(afterLastCollection.getAsLong());
     }
 
-    /** In bytes; 0 during the first minute, and until the first collection. */
+    /** The lowest of the samples, in bytes; 0 during the first minute, and until the first collection. */
     public synchronized long bytes() {
         return samples.size() < SAMPLES ? 0 : Collections.min(samples);
     }
@@ -66,7 +66,7 @@ public final class LiveHeap {
                 bytes = collectors.stream()
                         .map(GarbageCollectorMXBean::getLastGcInfo)
                         .filter(Objects::nonNull)
-                        // The pauses of concurrent collectors report no sizes.
+                        // Skip the pauses of concurrent collectors, which report no heap sizes.
                         .filter(collection -> usedAfter(collection) > 0)
                         .max(Comparator.comparingLong(GcInfo::getEndTime))
                         .map(this::usedAfter)

@@ -36,7 +36,10 @@ public final class Metrics implements AutoCloseable {
     private final Tracing tracing;
     private final int errorsPerSecond;
 
-    /** @param tracing closed when this object is closed */
+    /**
+     * @param tracing is closed together with this object
+     * @param node the node's id, for the label of {@code aitta.build.info}
+     */
     public Metrics(MetricsSettings settings, Tracing tracing, String node) {
         Gauge.builder("aitta.build.info", () -> 1)
                 .description("Always 1. The labels name the node and its version")
@@ -119,7 +122,7 @@ public final class Metrics implements AutoCloseable {
         // A scrape that sees a meter both before and after it is replaced fails with duplicate labels. Code that
         // replaces meters therefore holds this lock too.
         synchronized (registry) {
-            requests.forgetGone();
+            requests.forgetDroppedTables();
             return registry.scrape();
         }
     }

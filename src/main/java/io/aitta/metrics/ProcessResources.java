@@ -37,7 +37,7 @@ public final class ProcessResources {
                 : Optional.empty();
     }
 
-    /** 0 if it is unknown. */
+    /** The resident set size in bytes; 0 if it is unknown. */
     public static long residentBytes() {
         return resident().map(Resident::bytes).orElse(0L);
     }
@@ -65,7 +65,7 @@ public final class ProcessResources {
         return Optional.of(new CpuTime(seconds(fields[USER_TIME]), seconds(fields[USER_TIME + 1])));
     }
 
-    /** Linux reports 100 ticks per second, whatever the frequency of its timer is. */
+    /** Converts clock ticks to seconds. Linux reports 100 ticks per second, whatever the frequency of its timer is. */
     private static BigDecimal seconds(String ticks) {
         return BigDecimal.valueOf(Long.parseLong(ticks), 2);
     }

@@ -100,7 +100,7 @@ public final class ReplicaMetrics {
         return (long) expiredKeys.count();
     }
 
-    /** Records the lag of the last replica whose primary is on this node, in log entries. */
+    /** Records the largest lag, in log entries, among the replicas whose primary is on this node. */
     public void measuredMaxLag(long entries) {
         maxLag = entries;
     }

@@ -24,7 +24,10 @@ public final class RequestMetrics {
         OTHER
     }
 
-    /** The maximum number of reasons with a label. The API has fewer reasons, so only a bug can reach this limit. */
+    /**
+     * The maximum number of error reasons that get a label of their own. The API has fewer reasons, so only a bug can
+     * reach this limit.
+     */
     private static final int MAX_REASONS = 200;
 
     private final MeterRegistry registry;
@@ -55,9 +58,9 @@ public final class RequestMetrics {
     }
 
     /**
-     * Counts an error.
+     * Counts an error that was returned to a client.
      *
-     * @param reason one of the API's stable reasons
+     * @param reason the name of the error's {@code ErrorReason}
      */
     public void responded(String reason) {
         var counter = rejections.get(reason);
@@ -72,8 +75,8 @@ public final class RequestMetrics {
     }
 
     /** Removes the meters of dropped tables. Call it periodically. */
-    void forgetGone() {
-        for (String table : labels.forgetGone()) {
+    void forgetDroppedTables() {
+        for (String table : labels.forgetDroppedTables()) {
             for (Operation operation : operations) {
                 var meters = operation.tables.remove(table);
                 if (meters != null) {
@@ -90,7 +93,7 @@ public final class RequestMetrics {
      */
     record Totals(long[] reads, long[] writes, long failures) {}
 
-    /** The totals by table, under their labels in the metrics. */
+    /** The totals for each table label; see {@link TableLabels}. */
     Map<String, Totals> totals() {
         var reads = new HashMap<String, long[]>();
         var writes = new HashMap<String, long[]>();
@@ -186,9 +189,9 @@ public final class RequestMetrics {
         }
 
         /**
-         * Adds the requests that did not fail.
+         * Adds the latency buckets of the requests that did not fail to {@code counts}.
          *
-         * @return how many failed
+         * @return the number of failed requests
          */
         long addTo(long[] counts) {
             long failed = 0;

@@ -14,10 +14,17 @@ public final class SlidingWindow<T> {
 
     private record Sample<T>(long atNanos, T totals) {}
 
-    /** The samples in the window. The first one is the newest that is at least as old as the window. */
+    /**
+     * The samples, the oldest first. One sample from before the window's start is kept, so that the samples span the
+     * whole window.
+     */
     private final Deque<Sample<T>> samples = new ArrayDeque<>();
 
-    /** @param totals cumulative totals */
+    /**
+     * Adds a sample, and drops the samples that are no longer needed.
+     *
+     * @param totals the running totals at this time
+     */
     public void sample(long nowNanos, T totals) {
         samples.addLast(new Sample<>(nowNanos, totals));
         while (samples.size() > 2 && nowNanos - second().atNanos() >= WINDOW_NANOS) {

@@ -13,14 +13,16 @@ public final class SlowLog {
      * What SLOWLOG shows of a Redis command. It may contain values, so it is not part of the {@link SlowRequest} that
      * other nodes and traces get.
      *
-     * @param table the table that its client had selected
-     * @param arguments shortened
+     * @param table the table that the command's client had selected
+     * @param arguments the command's name and arguments, truncated
      */
     public record Command(String table, List<ByteString> arguments, String clientAddress, String clientName) {}
 
     /**
+     * One entry of the log.
+     *
      * @param id increases by one with each request
-     * @param command null for requests of other ports, and after {@link #forgetCommands}
+     * @param command the Redis command; null for requests of other ports, and after {@link #forgetCommands}
      */
     public record Entry(long id, SlowRequest request, Command command) {
         private boolean isCommandOf(Predicate<String> tables) {
@@ -54,7 +56,7 @@ public final class SlowLog {
         return thresholdNanos;
     }
 
-    /** @param nanos negative: no request is slow */
+    /** @param nanos the duration from which a request counts as slow; negative to log nothing */
     public void setThresholdNanos(long nanos) {
         thresholdNanos = nanos;
     }
@@ -69,13 +71,13 @@ public final class SlowLog {
         return maxCapacity;
     }
 
-    /** @param entries 0 to {@link #maxCapacity} */
+    /** @param entries the number of entries to keep, from 0 to {@link #maxCapacity} */
     public synchronized void setCapacity(int entries) {
         capacity = entries;
         trim();
     }
 
-    /** @param command null unless it is a Redis command */
+    /** @param command the details for SLOWLOG; null unless the request is a Redis command */
     public synchronized void add(SlowRequest request, Command command) {
         entered.increment();
         newestFirst.addFirst(new Entry(nextId++, request, command));
@@ -97,12 +99,15 @@ public final class SlowLog {
                 .toList();
     }
 
-    /** The Redis commands of some tables, the newest first. */
+    /** The entries of Redis commands whose table matches the predicate, the newest first. */
     public synchronized List<Entry> commands(Predicate<String> tables) {
         return newestFirst.stream().filter(entry -> entry.isCommandOf(tables)).toList();
     }
 
-    /** Removes entries from {@link #commands}. Their requests stay, for the operators of the cluster. */
+    /**
+     * Implements SLOWLOG RESET: hides the matching entries from {@link #commands}. Their {@link SlowRequest}s stay in
+     * the log, so that the cluster's operators still see them.
+     */
     public synchronized void forgetCommands(Predicate<String> tables) {
         newestFirst.replaceAll(entry -> entry.isCommandOf(tables) ? new Entry(entry.id, entry.request, null) : entry);
     }

@@ -5,13 +5,13 @@ import io.aitta.common.NodeId;
 /**
  * A slow request, recorded on completion. It contains no value, and only a prefix of the key.
  *
- * @param wallMillis when it completed, in Unix milliseconds
+ * @param wallMillis when the request completed, in Unix milliseconds
  * @param operation such as {@code set}
  * @param table empty if the request named none
  * @param partition negative unless the request targets one partition
- * @param key readable and short; empty unless the request targets one key
+ * @param key the start of the key, as printable text; empty unless the request targets one key
  * @param outcome ok, or the reason of the error
- * @param stages null unless known, for a write to one partition
+ * @param stages the time spent in each stage of a write to one partition; null for other requests, or if unknown
  * @param traceId empty if there is none
  */
 public record SlowRequest(
@@ -25,7 +25,11 @@ public record SlowRequest(
         WriteStages stages,
         String requestId,
         String traceId) {
-    /** @param node the one that received the request */
+    /**
+     * Converts this record to the API's message.
+     *
+     * @param node the node that received the request
+     */
     public io.aitta.proto.v1.SlowRequest message(NodeId node) {
         var message = io.aitta.proto.v1.SlowRequest.newBuilder()
                 .setWallTimeMillis(wallMillis)
@@ -50,7 +54,7 @@ public record SlowRequest(
         return message.build();
     }
 
-    /** Rounded to microseconds. */
+    /** Converts nanoseconds to milliseconds, rounded to three decimals. */
     public static double millis(long nanos) {
         return Math.round(nanos / 1e3) / 1e3;
     }

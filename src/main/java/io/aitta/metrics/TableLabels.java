@@ -11,7 +11,7 @@ import java.util.function.Predicate;
 final class TableLabels {
     /** The label for requests without an existing table. No table can have this name. */
     static final String NONE = "(none)";
-    /** The label for tables without one of their own. */
+    /** The label shared by all existing tables beyond the limit. */
     static final String OTHER = "(other)";
 
     private final int most;
@@ -27,7 +27,7 @@ final class TableLabels {
         exists = known;
     }
 
-    /** The table's own name, {@link #OTHER} or {@link #NONE}. */
+    /** Returns the label for a table: its own name, {@link #OTHER} or {@link #NONE}. */
     String of(String table) {
         if (named.contains(table)) {
             return table;
@@ -48,7 +48,7 @@ final class TableLabels {
      *
      * @return the tables whose labels were removed
      */
-    synchronized Set<String> forgetGone() {
+    synchronized Set<String> forgetDroppedTables() {
         var gone = ConcurrentHashMap.<String>newKeySet();
         named.stream().filter(exists.negate()).forEach(gone::add);
         named.removeAll(gone);

@@ -87,7 +87,7 @@ public final class Tracing implements AutoCloseable {
     /**
      * Exports the spans of a completed request. Call this only if {@link #isOn}.
      *
-     * @param traceparent a valid header; null if there is none
+     * @param traceparent the request's W3C {@code traceparent} header, already validated; null if there is none
      * @param failed whether the request failed because of the cluster, not because of the client
      */
     public void ended(SlowRequest request, String traceparent, boolean failed) {

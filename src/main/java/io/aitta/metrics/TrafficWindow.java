@@ -46,7 +46,7 @@ public final class TrafficWindow {
         var before = window.first();
         window.last().forEach((table, now) -> {
             var then = before.getOrDefault(table, NOTHING);
-            // Counts restart at 0 if a table is dropped and created again.
+            // The differences are clamped to 0, because the totals restart if a table is dropped and created again.
             var counted = TableTraffic.newBuilder()
                     .setWindowNanos(window.nanos())
                     .setFailures(Math.max(0, now.failures() - then.failures()));

@@ -53,7 +53,10 @@ public final class AuditLog {
                 .orElse("-");
     }
 
-    /** Returns an administrative request as one line of text, without hashes or scripts. It has no keys or values. */
+    /**
+     * Returns an administrative request as one line of text, with token hashes and script sources redacted.
+     * Administrative requests contain no keys or values.
+     */
     public static String text(Message request) {
         var shown = request.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance());
         var hash = request.getDescriptorForType().findFieldByName("token_hash");

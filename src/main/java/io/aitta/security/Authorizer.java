@@ -35,12 +35,12 @@ public interface Authorizer {
      */
     Principal caller(String authorization);
 
-    /** The users of this node's token file: one for each line, without its hash. */
+    /** The users in this node's token file, one for each line, without their token hashes. */
     default List<User> tokenFileUsers() {
         return List.of();
     }
 
-    /** The users of the cluster that this node accepts, sorted by name. They have the hashes of their tokens. */
+    /** The users from the cluster's topology that this node accepts, sorted by name, including their token hashes. */
     default List<User> clusterUsers() {
         return List.of();
     }

@@ -14,7 +14,11 @@ public record Grant(Role role, String tables) {
         UserSyntax.checkTables(tables);
     }
 
-    /** @param table a name, or {@link #ALL}, which only a grant for all tables covers */
+    /**
+     * Whether this grant applies to a table.
+     *
+     * @param table the name of a table, or {@link #ALL} to ask whether the grant applies to all tables
+     */
     boolean covers(String table) {
         return tables.endsWith(ALL) ? table.startsWith(tables.substring(0, tables.length() - 1)) : table.equals(tables);
     }

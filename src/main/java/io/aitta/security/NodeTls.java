@@ -14,7 +14,7 @@ import scala.Option;
 public final class NodeTls implements SSLEngineProvider {
     private final Tls tls;
 
-    /** @param tls must have authorities */
+    /** @param tls must have CA certificates ({@link TlsFiles#authorities}), by which the other nodes are verified */
     public NodeTls(Tls tls) {
         if (tls.files().authorities().isEmpty()) {
             throw new IllegalArgumentException("TLS between nodes needs authorities");
@@ -45,7 +45,7 @@ public final class NodeTls implements SSLEngineProvider {
         return tls.clientEngine(hostname, port);
     }
 
-    /** Returns nothing, because the handshake has checked everything. */
+    /** Reports no error, because the TLS handshake has already verified the peer. */
     @Override
     public Option<Throwable> verifyClientSession(String hostname, SSLSession session) {
         return Option.empty();

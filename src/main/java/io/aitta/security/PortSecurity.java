@@ -5,8 +5,8 @@ import java.util.Optional;
 /**
  * The security settings of a port.
  *
- * @param tls empty: connections are not encrypted
- * @param quotas the limits of requests to tables
+ * @param tls empty if connections are not encrypted
+ * @param quotas the per-table rate limits
  */
 public record PortSecurity(Authorizer access, AuditLog audit, Optional<Tls> tls, Quotas quotas) {
     /** No protection, for a port that only this machine can reach. */

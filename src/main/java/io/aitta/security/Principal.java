@@ -10,7 +10,10 @@ public interface Principal {
     /** How often the ports check the callers of idle connections and streams, to end those of revoked tokens. */
     Duration RECHECK_INTERVAL = Duration.ofSeconds(1);
 
-    /** The name of the caller, for the audit log. Stored scripts belong to it. */
+    /**
+     * The name of the caller. It appears in the audit log, and identifies the owner of the scripts that the caller
+     * stores.
+     */
     String name();
 
     /** Checks that the token is still valid. */

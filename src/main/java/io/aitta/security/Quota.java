@@ -13,17 +13,17 @@ public final class Quota {
 
     private final long perSecond;
     private final LongSupplier nanoTime;
-    /** The time up to which capacity has been consumed. */
+    /** The time up to which capacity has been consumed. While it lies in the future, requests are rejected. */
     private final AtomicLong takenUntil;
 
-    /** @param perSecond above 0 */
+    /** @param perSecond the permitted rate, such as keys or bytes per second; must be positive */
     public Quota(long perSecond, LongSupplier nanoTime) {
         this.perSecond = perSecond;
         this.nanoTime = nanoTime;
         this.takenUntil = new AtomicLong(nanoTime.getAsLong() - BURST_NANOS);
     }
 
-    /** @return 0 if something can be taken now; otherwise the milliseconds until then */
+    /** Returns the number of milliseconds until {@link #take} may be called; 0 if it may be called now. */
     public long waitMillis() {
         long ahead = takenUntil.get() - nanoTime.getAsLong();
         return ahead <= 0 ? 0 : TimeUnit.NANOSECONDS.toMillis(ahead) + 1;

@@ -44,7 +44,7 @@ public final class Quotas {
         return new Quotas(parse(SecurityFile.lines(file, "quota file"), file.toString(), System::nanoTime));
     }
 
-    /** For tests, which have their own clock. */
+    /** Parses the lines of a quota file with the given clock. For tests. */
     static Quotas of(List<String> lines, LongSupplier nanoTime) {
         return new Quotas(parse(lines, "quotas", nanoTime));
     }
@@ -72,7 +72,7 @@ public final class Quotas {
         return new Line(new Grant(Role.READ_ONLY, words[0]), quota(words[1], nanoTime), quota(words[2], nanoTime));
     }
 
-    /** @return empty: no limit */
+    /** Parses one limit of a line; empty for {@code -}, which means no limit. */
     private static Optional<Quota> quota(String word, LongSupplier nanoTime) {
         if (word.equals("-")) {
             return Optional.empty();

@@ -79,7 +79,10 @@ public final class Security implements AutoCloseable {
         return nodeTls;
     }
 
-    /** When the certificates in use expire; empty without TLS. A reload changes the times, but not the uses. */
+    /**
+     * The expiry times of the certificates in use; empty without TLS. A reload changes the times, but not the number of
+     * entries or their purposes (the field {@code use}).
+     */
     public List<CertificateExpiry> certificates() {
         var now = Instant.now();
         return certificates.stream().flatMap(tls -> tls.expiries(now).stream()).toList();
@@ -90,7 +93,10 @@ public final class Security implements AutoCloseable {
         return insecure;
     }
 
-    /** Takes the users of a new topology. Until the first call, only the token file counts. Never blocks for long. */
+    /**
+     * Replaces the cluster's users with those of a new topology. Until the first call, only the tokens in the token
+     * file are accepted. Never blocks for long.
+     */
     public synchronized void replaceUsers(List<User> users) {
         if (protection.access() instanceof TokenAuthorizer access) {
             access.replaceUsers(users);

@@ -14,7 +14,11 @@ final class SecurityFile {
 
     private SecurityFile() {}
 
-    /** @param kind such as {@code token file} */
+    /**
+     * Reads a whole file.
+     *
+     * @param kind what the file is, for error messages, such as {@code token file}
+     */
     static byte[] read(Path file, String kind) {
         try {
             if (Files.size(file) > MAX_BYTES) {
@@ -31,9 +35,9 @@ final class SecurityFile {
     }
 
     /**
-     * Passes each line to {@code reader}, without those that are blank or start with #.
+     * Passes each line to {@code reader}, skipping lines that are blank or start with #.
      *
-     * @param file the name for errors
+     * @param file the file's name, for error messages
      * @param reader throws an {@link IllegalArgumentException} if the line is invalid; the error then has the line's
      *     number
      */

@@ -13,8 +13,8 @@ import java.util.Optional;
  * @param insecure whether other machines may reach a node that is not protected
  * @param tokens the file of tokens; if absent, all requests are allowed
  * @param quotas the file of quotas; absent if there are none
- * @param tls for the ports that clients use: gRPC, HTTP and Redis; absent: not encrypted
- * @param nodeTls for connections between nodes; absent: not encrypted
+ * @param tls for the ports that clients use: gRPC, HTTP and Redis; empty if they are not encrypted
+ * @param nodeTls for connections between nodes; empty if they are not encrypted
  * @param reloadInterval how often the files are checked for changes
  */
 public record SecuritySettings(

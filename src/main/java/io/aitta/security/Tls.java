@@ -27,9 +27,9 @@ import javax.net.ssl.TrustManagerFactory;
 
 /**
  * Creates TLS connections with certificates from files. The files may be replaced while the node runs: after
- * {@link #reload()}, new connections use the new files, and open ones keep the old. If there are authorities, both
- * sides must present a certificate that one of them has signed, and the side that connects also verifies the other's
- * host name. Only TLS 1.3 and 1.2. Thread-safe.
+ * {@link #reload()}, new connections use the new files, and open ones keep the old. If CA certificates (authorities)
+ * are configured, both sides must present a certificate that one of these CAs has signed, and the side that connects
+ * also verifies the other's host name. Only TLS 1.3 and 1.2. Thread-safe.
  */
 public final class Tls {
     /** The approximate heap that TLS adds to a connection: its buffers, and the messages of a handshake. */
@@ -43,7 +43,12 @@ public final class Tls {
     private final TlsFiles files;
     private volatile Loaded loaded;
 
-    /** @param certificate the one of the chain that expires first */
+    /**
+     * The result of reading the files.
+     *
+     * @param certificate the certificate in the node's chain that expires first
+     * @param authority the CA certificate whose expiry is reported; empty if there are no CA certificates
+     */
     private record Loaded(SSLContext context, X509Certificate certificate, Optional<X509Certificate> authority) {}
 
     private Tls(TlsFiles files) {
@@ -80,8 +85,9 @@ public final class Tls {
     }
 
     /**
-     * The authority whose expiry matters. While one is replaced, the file also has the old one, which may expire without
-     * harm once no certificate depends on it.
+     * Returns the CA certificate whose expiry matters: the longest-lived one that has signed the node's chain, or else
+     * the first to expire. During a CA rotation the file also has the old CA, which may expire without harm once no
+     * certificate depends on it.
      */
     private static Optional<X509Certificate> issuerOf(List<X509Certificate> chain, List<X509Certificate> authorities) {
         return authorities.stream()
@@ -157,7 +163,8 @@ public final class Tls {
     private static CertificateExpiry expiry(String use, Path file, X509Certificate certificate, Instant now) {
         long notBefore = certificate.getNotBefore().getTime();
         long notAfter = certificate.getNotAfter().getTime();
-        // Tools such as cert-manager renew short-lived certificates when a third of their lifetime is left.
+        // Warn only in the last quarter of the lifetime. Tools such as cert-manager renew a short-lived certificate
+        // when a third is left, so an earlier warning would fire in normal operation.
         long notice = Math.min(RENEW_BEFORE.toMillis(), (notAfter - notBefore) / 4);
         return CertificateExpiry.newBuilder()
                 .setUse(use)

@@ -16,7 +16,13 @@ import java.util.Optional;
  * @param authorities the other side must present a certificate signed by one of these CAs; if absent, none is required
  */
 public record TlsFiles(Path certificate, Path key, Optional<Path> authorities) {
-    /** @return empty if the section sets none of the files */
+    /**
+     * Reads the file names from a configuration section.
+     *
+     * @param name the section's path, for error messages
+     * @param mutual whether the other side must present a certificate too, which requires the key {@code authorities}
+     * @return empty if the section sets none of the files
+     */
     static Optional<TlsFiles> read(ConfigSection section, String name, boolean mutual) {
         String certificate = section.string("certificate");
         String key = section.string("key");

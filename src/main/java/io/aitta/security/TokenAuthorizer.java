@@ -11,18 +11,21 @@ import java.util.Optional;
 import java.util.function.LongSupplier;
 
 /**
- * Accepts the tokens of a token file and those of the cluster's users. Both can be replaced at any time, which also applies
- * to open connections. The file comes first, so that no change of the cluster can lock out its administrator.
+ * Accepts the tokens of a token file and those of the cluster's users. Both can be replaced at any time, which also
+ * applies to open connections. The file takes precedence, so that no change to the cluster's users can lock out an
+ * administrator who is listed in the file.
  *
- * <p>Tokens are looked up by their SHA-256. So the time of a lookup can tell something about a hash, but nothing about a
- * token.
+ * <p>Tokens are looked up by their SHA-256. A timing attack on the lookup can therefore reveal something about a hash,
+ * but nothing about a token.
  */
 public final class TokenAuthorizer implements Authorizer {
     private static final String BEARER = "Bearer ";
 
     /**
-     * @param byHash the tokens of {@code users}
-     * @param knowsUsers false until the node has a topology
+     * All tokens that are accepted at one time.
+     *
+     * @param byHash the tokens of {@code users}, by their hashes
+     * @param knowsUsers whether the cluster's users are known; false until the node has a topology
      */
     private record Accepted(TokenFile file, List<User> users, Map<String, TokenEntry> byHash, boolean knowsUsers) {
         Optional<TokenEntry> holderOf(String hash) {
@@ -38,7 +41,10 @@ public final class TokenAuthorizer implements Authorizer {
         this(tokens, true, System::currentTimeMillis);
     }
 
-    /** @param knowsUsers false: until {@link #replaceUsers}, tokens that are not in the file get a temporary error */
+    /**
+     * @param knowsUsers whether the cluster's users are already known. If not, tokens that are not in the file get the
+     *     retryable error STARTING until {@link #replaceUsers} is called
+     */
     TokenAuthorizer(TokenFile tokens, boolean knowsUsers, LongSupplier wallMillis) {
         this.accepted = new Accepted(tokens, List.of(), Map.of(), knowsUsers);
         this.wallMillis = wallMillis;
@@ -126,7 +132,8 @@ public final class TokenAuthorizer implements Authorizer {
             Accepted now = accepted;
             Found last = found;
             if (last.in() != now) {
-                // If the token now has another name, this caller would act under the old one.
+                // Treat the token as revoked if it now belongs to another name. This caller would otherwise get the new
+                // permissions while acting under the old name.
                 last = new Found(
                         now, now.holderOf(hash).filter(holder -> holder.name().equals(name)));
                 found = last;
@@ -157,7 +164,7 @@ public final class TokenAuthorizer implements Authorizer {
         @Override
         public void require(Role role, String table) {
             var holder = holder();
-            // _meta has the hashes of all users, and their scripts.
+            // System tables need the admin role, because _meta holds the token hashes and the scripts of all users.
             if (table.startsWith("_") && !holder.may(Role.ADMIN, Grant.ALL)) {
                 throw denied("lacks the role 'admin' for all tables, which the system table '" + Names.shortened(table)
                         + "' needs");

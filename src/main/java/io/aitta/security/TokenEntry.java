@@ -7,7 +7,7 @@ import java.util.List;
  * What a token stands for: a user of the token file or of the cluster, and its permissions. It has no hash, so it may be
  * logged.
  *
- * @param expiresMillis since 1970; {@link #NEVER} unless the token has been rotated
+ * @param expiresMillis when the token expires, in Unix milliseconds; {@link #NEVER} unless the token has been rotated
  */
 record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, long expiresMillis) {
     static final long NEVER = Long.MAX_VALUE;
@@ -16,7 +16,11 @@ record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, long e
         grants = List.copyOf(grants);
     }
 
-    /** @param table {@link Grant#ALL}: whether a role for all tables includes {@code role} */
+    /**
+     * Whether the user has at least this role for a table.
+     *
+     * @param table the name of a table, or {@link Grant#ALL} to ask about all tables
+     */
     boolean may(Role role, String table) {
         for (Grant grant : grants) {
             if (grant.role().includes(role) && grant.covers(table)) {

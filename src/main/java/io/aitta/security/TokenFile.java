@@ -28,7 +28,7 @@ public final class TokenFile {
 
     static final String NO_SCRIPTS = "no-scripts";
 
-    /** By the hashes of their tokens, in the order of the file. */
+    /** The entries by token hash, in the order of the file. */
     private final Map<String, TokenEntry> holders;
 
     private TokenFile(Map<String, TokenEntry> holders) {
@@ -36,8 +36,8 @@ public final class TokenFile {
     }
 
     /**
-     * @throws ConfigException if the file cannot be read or is invalid. It names the wrong line, but never contains a
-     *     hash
+     * @throws ConfigException if the file cannot be read or is invalid. The message names the invalid line, but never
+     *     contains a hash
      */
     public static TokenFile read(Path file) {
         return parse(SecurityFile.lines(file, "token file"), file.toString());
@@ -109,7 +109,7 @@ public final class TokenFile {
         return line(name, token, grants, true);
     }
 
-    /** As {@link #line(String, String, List)}, but can withhold scripts. */
+    /** Like {@link #line(String, String, List)}, but adds {@code no-scripts} if the user may not use scripts. */
     public static String line(String name, String token, List<Grant> grants, boolean mayUseScripts) {
         UserSyntax.checkName(name);
         return name + " " + Tokens.hashed(token) + " "
@@ -121,7 +121,7 @@ public final class TokenFile {
         return Optional.ofNullable(holders.get(hash));
     }
 
-    /** One for each line, without its hash. */
+    /** The users in the file, one for each line, without their token hashes. */
     List<User> users() {
         return holders.values().stream().map(TokenEntry::toUser).toList();
     }

@@ -56,7 +56,10 @@ import org.opentest4j.TestAbortedException;
 public final class AittaExtension
         implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, TestExecutionExceptionHandler {
     private static final Namespace NAMESPACE = Namespace.create(AittaExtension.class);
-    /** Longer than a client's default, because the first requests to a cold JVM on a busy machine take seconds. */
+    /**
+     * The deadline of the test kit's clients. It is longer than a client's default, because the first requests to a
+     * cold JVM on a busy machine take seconds.
+     */
     private static final Duration DEADLINE = Duration.ofSeconds(30);
 
     private static final long POLL_NANOS = Duration.ofMillis(50).toNanos();
@@ -68,15 +71,21 @@ public final class AittaExtension
     private final boolean isShared;
     /** The test that runs on this thread. */
     private final ThreadLocal<ExtensionContext> test = new ThreadLocal<>();
-    /** The test classes and tests that use the nodes now. Several classes may inherit one field and run in parallel. */
+    /**
+     * The number of test classes and tests that are using the nodes. Several classes may inherit one field and run in
+     * parallel.
+     */
     private int users;
-    /** Null while there are no users. */
+    /** The running nodes and their client; null while no test or test class uses them. */
     private volatile Running running;
 
-    /** @param cleanups run when the last user has finished, the newest first */
+    /** @param cleanups the actions to run when the last test or test class has finished, the newest first */
     private record Running(Deployment nodes, AittaClient client, Deque<Runnable> cleanups) {}
 
-    /** JUnit closes store entries in reverse order. Before 5.13, they must implement its CloseableResource. */
+    /**
+     * An action that JUnit runs when it closes a test's store, in reverse order of registration. JUnit before 5.13
+     * closes only entries that implement {@code CloseableResource}.
+     */
     private record Cleanup(Runnable action) implements ExtensionContext.Store.CloseableResource, AutoCloseable {
         @Override
         public void close() {
@@ -92,7 +101,7 @@ public final class AittaExtension
 
     // ---- configuration: each method returns a new extension -----------------------------------------------------
 
-    /** One node in the test's JVM. The first one takes some seconds to start. */
+    /** One node in the test's JVM. The first node in a JVM takes some seconds to start. */
     public static AittaExtension inProcess() {
         return new AittaExtension(new Deployment.Spec(0, Map.of(), List.of()), UnaryOperator.identity(), false);
     }
@@ -149,7 +158,10 @@ public final class AittaExtension
         return running().client();
     }
 
-    /** Creates an additional client with its own session and custom settings. It is closed after the test. */
+    /**
+     * Creates an additional client with its own write session and SESSION read positions, and custom settings. It is
+     * closed after the test.
+     */
     public AittaClient newClient(UnaryOperator<AittaClient.Builder> settings) {
         var client = settings.apply(clientBuilder(running().nodes())).build();
         afterTest(client::close);
@@ -347,7 +359,11 @@ public final class AittaExtension
         }
     }
 
-    /** Not in JUnit's root store: with several forks, Surefire closes that after every test class. */
+    /**
+     * Returns the nodes that all test classes with this specification share, starting them if necessary. They are kept
+     * in a static map instead of JUnit's root store, which Surefire closes after every test class if it uses several
+     * forks.
+     */
     private static synchronized Deployment sharedNodes(Deployment.Spec spec) {
         return SHARED.computeIfAbsent(spec, absent -> {
             var nodes = spec.start();

@@ -34,7 +34,7 @@ sealed interface Deployment {
 
     InetSocketAddress httpAddress();
 
-    /** Empty for a node in this JVM. */
+    /** The nodes that run in separate JVMs; empty for a node in this JVM. */
     List<ForkedNode> forks();
 
     /** Reverts the faults that a test injected, and waits until all nodes are ready. */

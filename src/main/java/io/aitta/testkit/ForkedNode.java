@@ -31,11 +31,11 @@ import java.util.stream.Collectors;
  * thread at a time should start or stop a node.
  */
 public class ForkedNode {
-    /** For a small node that starts quickly, at the cost of peak throughput. */
+    /** The JVM options for a small node that starts quickly, at the cost of peak throughput. */
     public static final List<String> DEFAULT_JVM_OPTIONS =
             List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
 
-    /** Generous, because build machines are often overloaded. */
+    /** How long to wait for a node to become ready. It is generous, because build machines are often overloaded. */
     static final Duration READY_TIMEOUT = Duration.ofMinutes(2);
 
     private static final int DIAGNOSIS_TIMEOUT_MILLIS = 2_000;
@@ -43,7 +43,9 @@ public class ForkedNode {
     private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(25);
     private static final long POLL_MILLIS = 50;
     private static final int LOG_TAIL_LINES = 60;
-    /** The status if SIGTERM arrives while the JVM starts, before the node handles signals. */
+    /**
+     * The exit status of a JVM that gets SIGTERM during its start, before the node has installed its signal handler.
+     */
     private static final int EXIT_AFTER_EARLY_SIGTERM = 128 + 15;
 
     private final String id;
@@ -137,8 +139,8 @@ public class ForkedNode {
      * Starts the process, and returns at once.
      *
      * @param jvmOptions may replace the class path with {@code -cp}
-     * @param seeds {@link #clusterAddress()} of nodes
-     * @param settings {@code key=value}
+     * @param seeds the {@link #clusterAddress()} of each seed node
+     * @param settings configuration overrides, each as {@code key=value}
      */
     protected void start(List<String> jvmOptions, List<String> seeds, List<String> settings) {
         var words = new ArrayList<String>();
@@ -207,14 +209,17 @@ public class ForkedNode {
         awaitReady(List.of(this));
     }
 
-    /** Fails as soon as any of the nodes exits, because the others may be waiting for it. */
+    /**
+     * Waits until all given nodes are ready. Fails as soon as any of them exits, because the others may be waiting for
+     * it.
+     */
     static void awaitReady(List<? extends ForkedNode> nodes) {
         long deadline = System.nanoTime() + READY_TIMEOUT.toNanos();
         for (ForkedNode node : nodes) {
             while (!node.isReady()) {
                 nodes.forEach(ForkedNode::requireAlive);
                 if (System.nanoTime() - deadline >= 0) {
-                    // The cause may be on another node.
+                    // Show the state of all nodes, because the cause may be on another node.
                     throw new IllegalStateException(
                             "node " + node.id + " is not ready after " + READY_TIMEOUT.toSeconds() + " s\n"
                                     + nodes.stream().map(ForkedNode::diagnosis).collect(Collectors.joining("\n")));
@@ -257,12 +262,12 @@ public class ForkedNode {
 
     // ---- faults -------------------------------------------------------------------------------------------------
 
-    /** Whether its process exists, paused or not. */
+    /** Whether the node's process exists, paused or not. */
     public boolean isAlive() {
         return process != null && process.isAlive();
     }
 
-    /** The id of its current or last process. */
+    /** The id of the node's current or last process. */
     public long pid() {
         return process.pid();
     }
@@ -312,7 +317,7 @@ public class ForkedNode {
     }
 
     private void signal(String name) {
-        // The pid of an exited process may have been reused.
+        // Never signal a process that has exited, because its pid may have been reused.
         requireAlive();
         try {
             // Use the shell builtin, because minimal images have no kill executable.

@@ -11,7 +11,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** The six ports of a {@link ForkedNode}. */
 public record NodePorts(int grpc, int cluster, int replication, int http, int redis, int sentinel) {
-    // Below the ephemeral range, where an outgoing connection could take a port while its node is down.
+    // Ports are chosen below the ephemeral range. In that range, an outgoing connection could take a node's port while
+    // the node is down.
     private static final int FIRST = 10_000;
     private static final int COUNT = 22_000;
     private static final int MAX_ATTEMPTS = 100;

@@ -9,9 +9,15 @@ import java.util.concurrent.TimeUnit;
  * connection. Calls in flight stay on the old one, because the node may only be slow. Thread-safe.
  */
 final class CallConnection {
-    /** Just below the shortest regular timeout of an attempt, so that the first timeout is enough. */
+    /**
+     * How long a connection must have been silent before a timeout replaces it. This is just below the minimum timeout
+     * of an attempt, so that the first timeout is enough.
+     */
     private static final long SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
-    /** A handshake has a longer timeout, or a slow one would be restarted forever. */
+    /**
+     * Replaces {@link #SILENCE_NANOS} during the handshake. It is longer, because a slow handshake would otherwise be
+     * restarted forever.
+     */
     private static final long HANDSHAKE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final ManagedChannel channel;
@@ -26,7 +32,10 @@ final class CallConnection {
         return channel;
     }
 
-    /** Incremented on each reconnect. Read it before starting a call. */
+    /**
+     * A counter of reconnects. Read it before starting a call, and pass it to {@link #timedOut}, so that a timeout on
+     * an old connection does not replace the new one.
+     */
     int generation() {
         return generation;
     }

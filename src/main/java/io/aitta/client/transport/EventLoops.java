@@ -11,13 +11,13 @@ import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The I/O threads of one client. gRPC's shared ones stay in epoll_wait for a second after the last channel is closed,
- * and an exiting JVM waits 300 ms for threads in native code: half the run time of a command such as {@code aitta get}.
- * Thread-safe.
+ * The I/O threads of one client. gRPC's shared I/O threads are not used, because they stay in epoll_wait for a second
+ * after the last channel is closed, and an exiting JVM waits 300 ms for threads in native code. That would be half the
+ * run time of a command such as {@code aitta get}. Thread-safe.
  */
 final class EventLoops {
     private static final int MAX_THREADS = 4;
-    /** Channels shut down asynchronously, and need their event loop for it. */
+    /** How long the event loops keep running after a shutdown, because channels close asynchronously on them. */
     private static final long QUIET_PERIOD_MILLIS = 500;
 
     private static final long SHUTDOWN_TIMEOUT_MILLIS = 5_000;
@@ -35,7 +35,7 @@ final class EventLoops {
         channel.eventLoopGroup(group).channelType(epoll ? EpollSocketChannel.class : NioSocketChannel.class);
     }
 
-    /** Idempotent, does not block. */
+    /** Stops the I/O threads. Idempotent, does not block. */
     void shutdown() {
         group.shutdownGracefully(QUIET_PERIOD_MILLIS, SHUTDOWN_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
     }

@@ -23,7 +23,8 @@ import java.util.Set;
 /** Converts gRPC statuses and per-key errors to the three kinds of {@link AittaException}, by the rules in kv.proto. */
 public final class Failures {
     /**
-     * Temporary rejections. A retry can succeed: the queue gets shorter, or the retry acknowledges earlier responses.
+     * The rejections that are retryable. After OVERLOADED, the node's queue gets shorter. After SESSION_FULL, the retry
+     * acknowledges earlier responses, which frees space in the write session.
      */
     private static final Set<ErrorReason> TEMPORARY = Set.of(ErrorReason.OVERLOADED, ErrorReason.SESSION_FULL);
 
@@ -52,31 +53,31 @@ public final class Failures {
     static AittaException of(CallError error, boolean changes, Endpoint node, Throwable cause) {
         Status.Code code = Status.fromCodeValue(error.getCode()).getCode();
         ErrorReason reason = error.getReason().isEmpty() ? reasonOf(code) : reasonNamed(error.getReason());
-        String said = messageOf(error, code, reason);
+        String errorText = messageOf(error, code, reason);
         Duration retryAfter = error.hasRetryMillis() ? Duration.ofMillis(error.getRetryMillis()) : null;
         Kind kind = rejectionKind(code);
         if (kind != null) {
             Duration pause = retryAfter == null && TEMPORARY.contains(reason) ? Duration.ZERO : retryAfter;
-            return new Rejected(kind, reason, said, pause, error.getMetadataMap(), cause);
+            return new Rejected(kind, reason, errorText, pause, error.getMetadataMap(), cause);
         }
         boolean isLate = code == Status.Code.DEADLINE_EXCEEDED;
-        String nodeSaid = isLate && said.startsWith("CallOptions deadline")
+        String textWithNode = isLate && errorText.startsWith("CallOptions deadline")
                 ? "node " + node + " did not respond in time"
-                : "node " + node + ": " + said;
-        boolean saysWhat = !error.getReason().isEmpty() && reason != ErrorReason.OUTCOME_UNKNOWN;
-        boolean nothingHappened = saysWhat && (code == Status.Code.UNAVAILABLE || isLate);
+                : "node " + node + ": " + errorText;
+        boolean hasDefiniteReason = !error.getReason().isEmpty() && reason != ErrorReason.OUTCOME_UNKNOWN;
+        boolean nothingHappened = hasDefiniteReason && (code == Status.Code.UNAVAILABLE || isLate);
         if (!changes || nothingHappened) {
-            return new Unavailable(reason, nodeSaid, retryAfter, cause);
+            return new Unavailable(reason, textWithNode, retryAfter, cause);
         }
-        // Some partitions applied the write, but another no longer has the session.
+        // With this metadata, some partitions have applied the write, but another has forgotten the write session.
         boolean isForgotten = error.containsMetadata("sessions_from_millis");
         return new OutcomeUnknown(
-                nodeSaid,
+                textWithNode,
                 isForgotten
                         ? new Rejected(
                                 Kind.PRECONDITION,
                                 ErrorReason.SESSION_EXPIRED,
-                                said,
+                                errorText,
                                 null,
                                 error.getMetadataMap(),
                                 cause)
@@ -149,7 +150,7 @@ public final class Failures {
         };
     }
 
-    /** A key's error has no gRPC code, only the reason. */
+    /** Derives the kind of a per-key rejection from its reason, because such an error has no gRPC status code. */
     private static Kind kindOf(ErrorReason reason) {
         return switch (reason) {
             case EMPTY_KEY, BAD_TIME_TO_LIVE, BAD_CONDITION -> Kind.BAD_INPUT;

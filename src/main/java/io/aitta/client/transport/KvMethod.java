@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * The fields of one method of {@code aitta.v1.Kv} that the client sets and reads in the same way for every method.
  *
- * @param consistency null for a write, as is {@code maxStaleness}
+ * @param consistency the request's consistency field. For a write method, this and {@code maxStaleness} are null
  * @param call the field of {@link PipelineCall} for the request, which has the name of the method; null if the method
  *     cannot be used in streaming sessions
  * @param response the field of {@link PipelineResult} for the response; null if {@code call} is null
@@ -27,7 +27,7 @@ public record KvMethod(
         ProtoField response) {
     private static final Map<MethodDescriptor<?, ?>, KvMethod> ALL = new ConcurrentHashMap<>();
 
-    /** Returns null for a method of another service. */
+    /** Returns the fields of a method of the Kv service; null for a method of another service. */
     public static KvMethod of(MethodDescriptor<?, ?> method) {
         KvMethod known = ALL.get(method);
         return known != null || !KvGrpc.SERVICE_NAME.equals(method.getServiceName())

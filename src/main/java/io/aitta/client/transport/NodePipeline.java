@@ -54,13 +54,17 @@ final class NodePipeline {
     private final Executor executor;
     private final Queue<PipelinedCall<?, ?>> waiting = new ConcurrentLinkedQueue<>();
     private final AtomicInteger waitingCount = new AtomicInteger();
-    /** The number of calls of {@link #write} that the writing thread has not handled yet; 0 if no thread is writing. */
+    /**
+     * Elects the single writing thread. It counts the invocations of {@link #write} that this thread has yet to serve,
+     * and is 0 if no thread is writing.
+     */
     private final AtomicInteger writing = new AtomicInteger();
 
     private final AtomicBoolean scheduled = new AtomicBoolean();
     private volatile Session session;
     /**
-     * Sessions on replaced connections. They get no new calls, and are cancelled when their last call has completed.
+     * Streaming sessions whose connection was replaced. They get no new calls, and are cancelled when their last call
+     * has completed.
      */
     private final Queue<Session> draining = new ConcurrentLinkedQueue<>();
 
@@ -104,7 +108,7 @@ final class NodePipeline {
     boolean sweep(long nowNanos) {
         Session open = session;
         for (PipelinedCall<?, ?> call : waiting) {
-            // False if the writer has taken the call meanwhile.
+            // The removal fails if the writing thread has taken the call meanwhile.
             if (call.isLate(nowNanos) && waiting.remove(call)) {
                 waitingCount.decrementAndGet();
                 if (open != null) {
@@ -156,11 +160,11 @@ final class NodePipeline {
             return;
         }
         Session open = session;
-        boolean isReplaced = open != null && open.ending == null && open.isOnReplacedConnection();
+        boolean isReplaced = open != null && open.closeReason == null && open.isOnReplacedConnection();
         if (isReplaced) {
             draining.add(open);
         }
-        if (open == null || open.ending != null || isReplaced) {
+        if (open == null || open.closeReason != null || isReplaced) {
             open = new Session();
             session = open;
             open.start();
@@ -170,7 +174,7 @@ final class NodePipeline {
         }
     }
 
-    /** Returns null if no call is waiting. */
+    /** Removes the oldest call that waits to be sent; null if there is none. */
     private PipelinedCall<?, ?> takeWaiting() {
         PipelinedCall<?, ?> call = waiting.poll();
         if (call != null) {
@@ -183,7 +187,8 @@ final class NodePipeline {
      * Why a stream was closed.
      *
      * @param why a human-readable reason
-     * @param callsRead the node has not read calls with a higher id; the maximum if that is not known
+     * @param callsRead the number of calls that the node had read. Calls with a higher id were certainly not executed.
+     *     {@code Long.MAX_VALUE} if the number is not known
      */
     private record CloseReason(CallError error, String why, long callsRead) {
         static CloseReason of(Status status, Metadata trailers) {
@@ -196,7 +201,7 @@ final class NodePipeline {
         }
     }
 
-    /** One stream of the session. It is replaced when it closes. */
+    /** One gRPC stream to the node. When it closes, the next call opens a new one. */
     private final class Session extends ClientCall.Listener<PipelineResponse> {
         /** The calls in flight, by id. */
         private final ConcurrentHashMap<Long, PipelinedCall<?, ?>> calls = new ConcurrentHashMap<>();
@@ -210,8 +215,8 @@ final class NodePipeline {
         /** The id of the last call that was sent; 0 if none. Only the writer changes it. */
         private volatile long lastId;
 
-        /** Null until the stream is closed. */
-        private volatile CloseReason ending;
+        /** Why the stream was closed; null while it is open. */
+        private volatile CloseReason closeReason;
 
         void start() {
             stream.start(this, new Metadata());
@@ -219,14 +224,17 @@ final class NodePipeline {
         }
 
         boolean isReady() {
-            return ending == null && stream.isReady();
+            return closeReason == null && stream.isReady();
         }
 
         boolean isOnReplacedConnection() {
             return generation != connection.generation();
         }
 
-        /** Call this before the call is failed, so that its retry gets the new connection. */
+        /**
+         * Reports a timeout to the connection, which may then reconnect. Call this before failing the call, so that its
+         * retry uses the new connection.
+         */
         void timedOut() {
             connection.timedOut(generation, connected.get());
         }
@@ -251,8 +259,8 @@ final class NodePipeline {
             if (message.getCallsCount() > 0) {
                 stream.sendMessage(message.build());
             }
-            if (ending != null) {
-                // The session may have closed before these calls were added to those in flight.
+            if (closeReason != null) {
+                // The stream may have closed before these calls were registered as in flight, so fail them now.
                 endAll();
             }
         }
@@ -292,9 +300,9 @@ final class NodePipeline {
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            ending = CloseReason.of(status, trailers);
+            closeReason = CloseReason.of(status, trailers);
             if (!connected.get()) {
-                // Otherwise the channel would wait for up to two minutes before it connects again.
+                // Reset the backoff, or the channel would wait for up to two minutes before it connects again.
                 connection.channel().resetConnectBackoff();
             }
             endAll();
@@ -316,12 +324,12 @@ final class NodePipeline {
         }
 
         private void end(PipelinedCall<?, ?> call, long id, boolean isSent) {
-            if (id > ending.callsRead()) {
-                call.notRead(ending.error());
+            if (id > closeReason.callsRead()) {
+                call.notRead(closeReason.error());
             } else if (isSent) {
-                call.lost(ErrorReason.CONNECTION_LOST, "disconnected before it responded: " + ending.why());
+                call.lost(ErrorReason.CONNECTION_LOST, "disconnected before it responded: " + closeReason.why());
             } else {
-                call.notSent(ending.why());
+                call.notSent(closeReason.why());
             }
         }
     }

@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
  * of the session, whichever comes first. Thread-safe.
  */
 final class PipelinedCall<Q, R> extends CompletableFuture<R> {
-    /** The maximum envelope overhead of a session message that carries a single request. */
+    /** The maximum number of bytes that a PipelineRequest adds to a single request. */
     private static final int ENVELOPE_BYTES = 32;
 
     private final Endpoint node;
@@ -43,7 +43,10 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
         return deadlineNanos - nowNanos <= 0;
     }
 
-    /** The cast is safe because a method's result field has that method's response type. */
+    /**
+     * Completes this call with the node's response or error. The cast is safe because a method's result field has that
+     * method's response type.
+     */
     @SuppressWarnings("unchecked")
     void responded(PipelineResult response) {
         if (response.getResponseCase().getNumber() == method.response().number()) {
@@ -62,11 +65,11 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
 
     /** Fails a call that the node had not read when it closed the session with this error. */
     void notRead(CallError error) {
-        boolean isOfAnother = Failures.reasonNamed(error.getReason()) == ErrorReason.MESSAGE_TOO_LARGE
+        boolean isCausedByOtherCalls = Failures.reasonNamed(error.getReason()) == ErrorReason.MESSAGE_TOO_LARGE
                 && ((Message) request).getSerializedSize() + ENVELOPE_BYTES
                         <= Long.parseLong(error.getMetadataOrDefault("limit", "0"));
         completeExceptionally(
-                isOfAnother
+                isCausedByOtherCalls
                         ? new Unavailable(
                                 ErrorReason.MESSAGE_TOO_LARGE,
                                 "node " + node + " has rejected a message with other calls")

@@ -19,7 +19,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class StreamConnection {
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
-    /** About half of the 1,024 that a node allows. Beyond that limit a new stream would wait for another to end. */
+    /**
+     * The maximum number of streams on one connection: about half of the 1,024 that a node allows. At the node's limit,
+     * a new stream would wait for another to end.
+     */
     private static final int MAX_STREAMS = 500;
 
     private final ManagedChannel channel;
@@ -55,7 +58,7 @@ final class StreamConnection {
         lastReceivedNanos = System.nanoTime();
     }
 
-    /** Returns the reason to report for the end of a stream; never OK. */
+    /** Records that a stream has ended, and returns the status to report for it, which is never OK. */
     Status streamClosed(Status status) {
         streams.decrementAndGet();
         channel.resetConnectBackoff();

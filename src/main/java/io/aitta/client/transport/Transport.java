@@ -38,7 +38,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
  */
 public final class Transport implements AutoCloseable {
     private static final int MAX_INBOUND_BYTES = 1 << 30;
-    /** Short, because the call can go to another node, and the next call connects again. */
+    /**
+     * The timeout for establishing a TCP connection. It is short, because the call can go to another node, and the next
+     * call tries to connect again.
+     */
     private static final int CONNECT_TIMEOUT_MILLIS = 500;
     /** The interval at which calls in streaming sessions are checked for their deadlines. */
     private static final long SWEEP_MILLIS = 20;
@@ -64,7 +67,7 @@ public final class Transport implements AutoCloseable {
     private final Map<Endpoint, CallConnection> connections = new ConcurrentHashMap<>();
     private final Map<Endpoint, NodePipeline> pipelines = new ConcurrentHashMap<>();
     private final AtomicBoolean sweeping = new AtomicBoolean();
-    /** Guarded by itself. */
+    /** The connections for server streams, by node. Guarded by this map's monitor. */
     private final Map<Endpoint, List<StreamConnection>> streamConnections = new HashMap<>();
 
     private volatile boolean closed;
@@ -72,7 +75,7 @@ public final class Transport implements AutoCloseable {
     /**
      * @param pipelining if false, key operations are also sent as unary calls
      * @param executor runs the handlers of responses, and sends the calls that arrive while others are in flight
-     * @param timer its owner closes it after this transport
+     * @param timer runs deadline and health checks. The caller must shut it down after closing this transport
      */
     public Transport(Credentials credentials, boolean pipelining, Executor executor, ScheduledExecutorService timer) {
         this.credentials = credentials;
@@ -110,7 +113,10 @@ public final class Transport implements AutoCloseable {
                 .handle((response, failure) -> failure == null || failure instanceof AittaException.Rejected);
     }
 
-    /** Asks a node for the id of its cluster; empty if it does not tell within two seconds. Does not block, and never fails. */
+    /**
+     * Asks a node for the id of its cluster; empty if the node does not respond within two seconds. Does not block, and
+     * never fails.
+     */
     public CompletionStage<String> clusterIdAt(Endpoint node) {
         return callAlone(
                         node,
@@ -151,7 +157,7 @@ public final class Transport implements AutoCloseable {
                     return;
                 }
                 if (!sent.get()) {
-                    // Otherwise the channel would wait for up to two minutes before it connects again.
+                    // Reset the backoff, or the channel would wait for up to two minutes before it connects again.
                     channel.resetConnectBackoff();
                 }
                 Status failure =
@@ -165,7 +171,7 @@ public final class Transport implements AutoCloseable {
     /**
      * Opens a server stream, which stays open until it is cancelled or the node closes it. Streams and calls use
      * separate connections. The node sends only as many responses as {@link ClientCall#request} allows. After
-     * {@link ClientCall#cancel}, the observer may still get responses, or the end.
+     * {@link ClientCall#cancel}, the observer may still get responses, or be told that the stream has ended.
      */
     public <Q, R> ClientCall<Q, R> open(
             Endpoint node, MethodDescriptor<Q, R> method, Q request, StreamObserver<R> observer) {
@@ -291,7 +297,11 @@ public final class Transport implements AutoCloseable {
     public interface StreamObserver<R> {
         void next(R result);
 
-        /** @param why never null, even if the node closed the stream without an error */
+        /**
+         * Reports that the stream has ended.
+         *
+         * @param why never null, even if the node closed the stream without an error
+         */
         void ended(AittaException why);
     }
 

@@ -6,9 +6,9 @@ public enum Acknowledgement {
     QUORUM,
     /**
      * As soon as the write is in the primary's log. It MAY BE LOST if the primary fails. The response comes before the
-     * result is known: it has version 0, no previous value and no number, and a condition may still fail. The write is
-     * not retried after an unknown outcome. Under load, a node may acknowledge it as with {@link #QUORUM}. Range
-     * deletes always behave that way.
+     * result is known: it has version 0, no previous value and no result of an increment, and a condition may still
+     * fail. The write is not retried after an unknown outcome. Under load, a node may wait for the quorum anyway. Range
+     * deletes always wait for it.
      */
     FAST
 }

@@ -14,10 +14,10 @@ import java.util.function.LongSupplier;
 /**
  * Decides which of the nodes' advertised addresses this client can use: the internal ones, the external ones, or none.
  *
- * <p>If a configured endpoint is among them, that settles it. Otherwise the client has come through a load balancer, an
- * alias or a forwarded port. The addresses may then lead nowhere, or to another cluster, as 127.0.0.1:7400 does at the
- * other end of a tunnel. So they are probed in the background, and used only after one has responded with this
- * cluster's id. Thread-safe.
+ * <p>If one of the configured endpoints is an advertised address, the client uses the addresses of that kind. Otherwise
+ * the client has come through a load balancer, an alias or a forwarded port. The addresses may then lead nowhere, or to
+ * another cluster, as 127.0.0.1:7400 does at the other end of a tunnel. So they are probed in the background, and used
+ * only after one has responded with this cluster's id. Thread-safe.
  */
 final class AddressChoice {
     enum Addresses {
@@ -26,7 +26,10 @@ final class AddressChoice {
         INTERNAL,
         EXTERNAL;
 
-        /** A node without an external address has the same one for all clients. */
+        /**
+         * The gRPC endpoint of this kind that a node advertises; empty for {@link #NONE} or if there is none. A node
+         * without an external address is reached at its internal one.
+         */
         Optional<Endpoint> of(Node node) {
             String text = this == EXTERNAL && node.hasExternal()
                     ? node.getExternal().getGrpcEndpoint()
@@ -50,7 +53,11 @@ final class AddressChoice {
     private long nextProbeNanos;
     private long pauseNanos = FIRST_PAUSE_NANOS;
 
-    /** @param clusterIdAt gives an empty id if no node responds at an endpoint; must not block or fail */
+    /**
+     * @param given the configured endpoints
+     * @param clusterIdAt asks the node at an endpoint for its cluster id. It must not block or fail, and yields an
+     *     empty id if no node responds
+     */
     AddressChoice(List<Endpoint> given, LongSupplier nanos, Function<Endpoint, CompletionStage<String>> clusterIdAt) {
         this.given = given;
         this.nanos = nanos;
@@ -58,7 +65,10 @@ final class AddressChoice {
         this.nextProbeNanos = nanos.getAsLong();
     }
 
-    /** The addresses to use with this topology. An earlier choice holds if the configured nodes have left it. */
+    /**
+     * Returns the kind of addresses to use with this topology. If the topology has none of the configured endpoints,
+     * for example because those nodes were removed, the earlier choice stays in effect.
+     */
     Addresses in(Topology topology) {
         if (isGiven(Addresses.EXTERNAL, nodes(topology, Addresses.EXTERNAL))) {
             chosen = Addresses.EXTERNAL;
@@ -113,7 +123,10 @@ final class AddressChoice {
         pauseNanos = Math.min(2 * pauseNanos, MAX_PAUSE_NANOS);
     }
 
-    /** Completes with {@code addresses} as soon as one of them leads to this cluster, or else with NONE. */
+    /**
+     * Probes the given kind of address of a few nodes. Completes with {@code addresses} as soon as one node responds
+     * with this cluster's id, and with NONE if none does.
+     */
     private CompletableFuture<Addresses> probe(Topology topology, Addresses addresses) {
         var found = new CompletableFuture<Addresses>();
         var probes = nodes(topology, addresses).stream()

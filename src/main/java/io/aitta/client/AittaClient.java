@@ -62,8 +62,8 @@ public final class AittaClient implements AutoCloseable {
     private final Duration commandDeadline;
 
     private AittaClient(Builder builder) {
-        // Never shut down, because the calls that fail when the client closes still need it. Its threads exit when they
-        // are idle.
+        // This executor is never shut down, because it must still deliver the failures of calls when the client closes.
+        // Its threads exit when they are idle.
         var executor = new ThreadPoolExecutor(
                 2, 2, 5, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), daemons("aitta-client-"));
         executor.allowCoreThreadTimeOut(true);
@@ -124,8 +124,8 @@ public final class AittaClient implements AutoCloseable {
 
     /**
      * Watches the topology. The listener receives the current topology, and then each update until the watch is closed.
-     * A node's state can change without a new epoch. A slow listener may miss intermediate updates, but always receives
-     * the latest.
+     * A node's state can change without a new topology epoch. A slow listener may miss intermediate updates, but always
+     * receives the latest.
      *
      * @param listener called on a client thread, one call at a time
      */
@@ -149,12 +149,18 @@ public final class AittaClient implements AutoCloseable {
         return readPartition(request.build());
     }
 
-    /** As above, with all fields of the request. They allow reading a large partition in several streams. */
+    /**
+     * Like {@link #readPartition(String, int, Optional)}, but takes a whole request, whose further fields allow reading
+     * a large partition in several streams.
+     */
     public PartitionStream readPartition(ReadPartitionRequest request) {
         return new PartitionStream(transport, router, request);
     }
 
-    /** The unary methods of the service {@code aitta.v1.Backup}, which behave as those of {@link #admin}. */
+    /**
+     * Returns a stub for the unary methods of the service {@code aitta.v1.Backup}. Deadlines, retries and errors work
+     * as for {@link #admin}.
+     */
     public BackupGrpc.BackupBlockingStub backup() {
         return BackupGrpc.newBlockingStub(new AdminChannel(calls, deadline));
     }
@@ -216,8 +222,8 @@ public final class AittaClient implements AutoCloseable {
 
         /**
          * Sets the client's zone, using the name configured on the nodes. Reads that any replica may serve prefer this
-         * zone, and then its region: the zones whose names are the same up to the first dot. Learners serve only the clients
-         * of their region.
+         * zone, and then the other zones of its region. The region is the part of the name before the first dot, such
+         * as {@code eu} for {@code eu.a}. Learners serve only the clients of their region.
          */
         public Builder zone(String zone) {
             this.zone = zone;
@@ -263,8 +269,9 @@ public final class AittaClient implements AutoCloseable {
         }
 
         /**
-         * See {@link #DEFAULT_RETRIES_PER_SECOND}. 0 disables retries, except if a node cannot be reached or the
-         * session is full.
+         * Sets the limit on the average retry rate; see {@link #DEFAULT_RETRIES_PER_SECOND}. 0 disables retries, with
+         * two exceptions: a call still moves on from a node that cannot be reached, and a write is still retried after
+         * SESSION_FULL.
          */
         public Builder retriesPerSecond(int retriesPerSecond) {
             if (retriesPerSecond < 0) {

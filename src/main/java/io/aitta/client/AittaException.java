@@ -18,7 +18,7 @@ public abstract sealed class AittaException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
     private final ErrorReason reason;
-    /** Null if the error is not retryable. */
+    /** The minimum delay before a retry; null if the error is not retryable. */
     private final transient Duration retryAfter;
 
     private AittaException(ErrorReason reason, String message, Duration retryAfter, Throwable cause) {
@@ -45,7 +45,10 @@ public abstract sealed class AittaException extends RuntimeException {
         return reason;
     }
 
-    /** The message, and the reason in parentheses. A reason that this client does not know is in the message already. */
+    /**
+     * The message, followed by the reason in parentheses. A reason that this client does not recognize is already part
+     * of the message, and is not appended again.
+     */
     public final String messageWithReason() {
         boolean isKnown = reason != ErrorReason.UNRECOGNIZED && reason != ErrorReason.ERROR_REASON_UNSPECIFIED;
         return isKnown ? getMessage() + " (" + reason + ")" : getMessage();
@@ -61,7 +64,7 @@ public abstract sealed class AittaException extends RuntimeException {
      * outcome is then unknown, unless the earlier attempt must have failed in the same way.
      */
     public final AittaException afterLostTry() {
-        return this instanceof OutcomeUnknown || this instanceof Rejected rejected && rejected.isForGood()
+        return this instanceof OutcomeUnknown || this instanceof Rejected rejected && rejected.isDefinitive()
                 ? this
                 : new OutcomeUnknown(
                         "an earlier attempt got no response, and the last one failed: " + getMessage(), this);
@@ -114,7 +117,8 @@ public abstract sealed class AittaException extends RuntimeException {
         }
 
         /**
-         * After SESSION_EXPIRED or SESSION_AHEAD: the start time for a new session, in Unix milliseconds; 0 if unknown.
+         * After SESSION_EXPIRED or SESSION_AHEAD: the start time for a new write session, in Unix milliseconds; 0 if
+         * unknown.
          */
         long sessionsFromMillis() {
             try {
@@ -129,11 +133,14 @@ public abstract sealed class AittaException extends RuntimeException {
          * hold for VALUE_TOO_LARGE: whether an append fits depends on the stored value, so an earlier attempt may have
          * succeeded.
          */
-        boolean isForGood() {
+        boolean isDefinitive() {
             return kind == Kind.BAD_INPUT && reason() != ErrorReason.VALUE_TOO_LARGE;
         }
 
-        /** After TOKEN_EXPIRED: the oldest token from which a watch can resume, if any. Otherwise empty. */
+        /**
+         * After TOKEN_EXPIRED, the oldest token from which a watch can still resume. Empty after other errors, or if
+         * the node has sent no such token.
+         */
         public ByteString oldestToken() {
             try {
                 return ByteString.copyFrom(Base64.getDecoder().decode(metadata.getOrDefault("oldest_token", "")));

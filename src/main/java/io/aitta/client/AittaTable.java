@@ -311,9 +311,10 @@ public final class AittaTable {
     // ---- Redis commands
 
     /**
-     * Runs a Redis data command, such as HGETALL, XADD or EVAL. A write is applied exactly once, and is never {@link
-     * Acknowledgement#FAST}. A read has this view's consistency, and its reply at most {@code
-     * aitta.limits.request-bytes}. A blocking command makes one attempt. In a sharded table, all keys need one slot.
+     * Runs a Redis data command, such as HGETALL, XADD or EVAL. A write is applied exactly once, and is never
+     * {@link Acknowledgement#FAST}. A read uses this view's consistency, and its reply is limited to
+     * {@code aitta.limits.request-bytes}. A blocking command, such as BLPOP, tries once and does not wait. In a sharded
+     * table, all keys must be in the same slot.
      *
      * <pre>{@code
      * table.execute("RPUSH", "jobs", "a", "b").await();
@@ -359,9 +360,10 @@ public final class AittaTable {
      * Removes all keys of a range. This is atomic within each partition, but not across partitions. Rejected with
      * BAD_RANGE for the whole table; use {@link #flush} for that.
      *
-     * <p>With a hash tag, unless the prefix contains it, keys are removed one by one. Keys that are written meanwhile
-     * are kept. If the deadline expires first, the call fails with {@link AittaException.OutcomeUnknown}, whose message
-     * has the number of removed keys. Call again to remove the rest.
+     * <p>If the range selects a hash tag that is not part of its prefix, the keys are removed one by one. Keys that are
+     * written meanwhile are kept. If the deadline expires first, the call fails with
+     * {@link AittaException.OutcomeUnknown}, whose message has the number of removed keys. Call again to remove the
+     * rest.
      */
     public AittaFuture<Void> deleteRange(KeyRange range) {
         var request = DeleteRangeRequest.newBuilder().setRange(range.toProto());
@@ -374,15 +376,16 @@ public final class AittaTable {
     }
 
     /**
-     * A multi-partition write needs a session, so that a retry can complete it after some partitions have rejected it.
+     * The scope with QUORUM acknowledgement, whose writes use the write session; FAST writes do not. A write to several
+     * partitions needs the session, so that a retry can complete it after some partitions have rejected it.
      */
     private TableScope inSession() {
         return scope.withAcknowledgement(Acknowledgement.QUORUM);
     }
 
     /**
-     * Estimates how many keys a range has, and their size. With a hash tag, unless the prefix contains it, the keys are
-     * counted one by one, and the result is exact.
+     * Estimates how many keys a range has, and their size. If the range selects a hash tag that is not part of its
+     * prefix, the keys are counted one by one, and the result is exact.
      */
     public AittaFuture<KeyCount> count(KeyRange range) {
         return scope.begin(

@@ -22,10 +22,10 @@ import java.util.Optional;
  *     empty if it never expires
  * @param to with {@link Kind#RANGE_DELETED} the first key after the range; empty if the range has no end
  * @param slots with {@link Kind#RANGE_DELETED} the slots in which the range was removed, else the key's own. Each
- *     partition reports its part of a removal: see {@link #affects}
+ *     partition reports a range removal separately, for its own slots: see {@link #affects}
  * @param type with {@link Kind#FIELDS_CHANGED} the type of the collection
- * @param command with {@link Kind#FIELDS_CHANGED} and {@link Kind#PATCHED} what was done, as Redis names its keyspace
- *     event, such as {@code lpush}
+ * @param command with {@link Kind#FIELDS_CHANGED} and {@link Kind#PATCHED} the name of the Redis keyspace event, such
+ *     as {@code lpush}
  * @param fields with {@link Kind#FIELDS_CHANGED} the changed elements: see {@link Event#getFieldsList}
  * @param length with {@link Kind#PATCHED} the new length of the value in bytes, else 0
  * @param patches with {@link Kind#PATCHED} the ranges of the value that contain all changed bytes: see {@link #patch}
@@ -63,8 +63,9 @@ public record Change(
         /** A hash, list, set, sorted set or stream was created or changed. */
         FIELDS_CHANGED,
         /**
-         * A part of a value of more than 16 KiB was changed, for example by an append. The change lacks the rest: use
-         * {@link Change#patch}, or read the key and skip the changes up to the version that was read.
+         * A part of a value of more than 16 KiB was changed, for example by an append. The change contains only the
+         * modified bytes. To get the whole value, use {@link Change#patch}, or read the key and skip the changes up to
+         * the version that was read.
          */
         PATCHED,
         /** A kind that this release of the client does not know. */

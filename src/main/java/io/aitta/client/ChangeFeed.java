@@ -111,7 +111,8 @@ public final class ChangeFeed implements AutoCloseable {
             return CompletableFuture.failedStage(failure);
         }
         waiting = new CompletableFuture<>();
-        // The caller cannot complete this stage. Otherwise, a caller that stops waiting would lose the changes.
+        // Return a stage that the caller cannot complete or cancel. Otherwise a caller that stops waiting could lose
+        // changes.
         return waiting.minimalCompletionStage();
     }
 
@@ -183,11 +184,15 @@ public final class ChangeFeed implements AutoCloseable {
         return end;
     }
 
-    /** Loops instead of recursing, which would overflow the stack when many changes are already available. */
+    /**
+     * Delivers changes until the feed fails. It loops while changes are available at once, because recursing from the
+     * callback would overflow the stack.
+     */
     private void deliver(Consumer<Change> listener, CompletableFuture<Void> end) {
         boolean mine = true;
         while (mine && !end.isDone()) {
-            // The loop races with the callback. Whichever finishes last continues the delivery.
+            // The callback may run on this thread or later on another. Whichever of the loop and the callback gets to
+            // this flag second continues the delivery.
             var first = new AtomicBoolean(true);
             arrival().whenComplete((arrived, failed) -> {
                 try {
@@ -251,7 +256,7 @@ public final class ChangeFeed implements AutoCloseable {
             response.getEventsList().forEach(event -> changes.add(Change.of(event)));
             CompletableFuture<Void> waited = null;
             synchronized (ChangeFeed.this) {
-                take(response.getToken(), changes);
+                enqueue(response.getToken(), changes);
                 if (!changes.isEmpty()) {
                     waited = waiting;
                     waiting = null;
@@ -267,7 +272,7 @@ public final class ChangeFeed implements AutoCloseable {
             }
         }
 
-        private void take(ByteString token, List<Change> changes) {
+        private void enqueue(ByteString token, List<Change> changes) {
             if (!changes.isEmpty()) {
                 var batch = new Batch();
                 batch.changes.addAll(changes);

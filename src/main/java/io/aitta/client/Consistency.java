@@ -46,7 +46,7 @@ public final class Consistency {
         return level;
     }
 
-    /** 0 for no limit. */
+    /** The staleness bound of an eventual read, in milliseconds; 0 for no bound. */
     long maxStalenessMillis() {
         return maxStalenessMillis;
     }

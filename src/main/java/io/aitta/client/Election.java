@@ -42,8 +42,8 @@ public final class Election {
     }
 
     /**
-     * Reads the leader's value; empty if there is no leader. One that has crashed is reported until another is elected,
-     * or until 10 s after the end of its lease.
+     * Reads the leader's value; empty if there is no leader. A leader that has crashed is still reported until another
+     * is elected, or until 10 s after the end of its lease.
      */
     public AittaFuture<Optional<String>> leader() {
         return scope.begin(
@@ -54,7 +54,8 @@ public final class Election {
     /**
      * Reports the current {@link #leader}, and then each change. The listener runs on a client thread, and must not block.
      *
-     * @return cancel it to stop. It fails if the first read, the watch or the listener fails
+     * @return a future that the caller cancels to stop observing. It fails if the first read, the watch or the listener
+     *     fails
      */
     public CompletableFuture<Void> observe(Consumer<Optional<String>> listener) {
         var table = new AittaTable(scope);
@@ -67,7 +68,9 @@ public final class Election {
         return observing;
     }
 
-    /** Leaves out renewals, and changes that the feed repeats. */
+    /**
+     * Passes changes of leadership to the listener. It skips lease renewals, and changes that the feed delivers twice.
+     */
     private static final class Observer implements Consumer<Change> {
         private final Consumer<Optional<String>> listener;
         private Optional<LockClaim> leader;

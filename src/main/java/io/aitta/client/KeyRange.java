@@ -3,8 +3,9 @@ package io.aitta.client;
 import com.google.protobuf.ByteString;
 
 /**
- * A range of a table's keys, in unsigned lexicographic byte order. Immutable: each {@code with} method returns a
- * narrower range.
+ * A range of a table's keys, in unsigned lexicographic byte order. A key must match the prefix, the hash tag and the
+ * bounds, as far as they are set. Immutable: each {@code with} method returns a new range, in which one of these three
+ * is set or replaced.
  */
 public final class KeyRange {
     private static final KeyRange ALL = new KeyRange(io.aitta.proto.v1.KeyRange.getDefaultInstance());
@@ -30,7 +31,10 @@ public final class KeyRange {
         return ofPrefix(ByteString.copyFromUtf8(prefix));
     }
 
-    /** Keys with this hash tag, given without its braces. Using this range reads every key in the tag's partition. */
+    /**
+     * Keys with this hash tag, given without its braces. Using this range reads every key in the tag's bucket, which is
+     * 1/256 of the table's slots.
+     */
     public static KeyRange ofTag(ByteString tag) {
         return ALL.withTag(tag);
     }
@@ -50,17 +54,17 @@ public final class KeyRange {
         return ALL.withBounds(from, to);
     }
 
-    /** The keys of this range that start with these bytes. */
+    /** Returns this range restricted to keys that start with these bytes. An earlier prefix is replaced. */
     public KeyRange withPrefix(ByteString prefix) {
         return new KeyRange(range.toBuilder().setPrefix(prefix).build());
     }
 
-    /** The keys of this range with this hash tag. */
+    /** Returns this range restricted to keys with this hash tag. An earlier tag is replaced. */
     public KeyRange withTag(ByteString tag) {
         return new KeyRange(range.toBuilder().setTag(tag).build());
     }
 
-    /** The keys of this range between two bounds; see {@link #between}. */
+    /** Returns this range restricted to keys between two bounds; see {@link #between}. Earlier bounds are replaced. */
     public KeyRange withBounds(ByteString from, ByteString to) {
         return new KeyRange(range.toBuilder().setStart(from).setEnd(to).build());
     }
@@ -70,7 +74,7 @@ public final class KeyRange {
     }
 
     /** The routing key. If the range lies within one partition, this key maps to that partition. */
-    ByteString nearKey() {
+    ByteString routingKey() {
         return range.getTag().isEmpty()
                 ? range.getPrefix()
                 : ByteString.copyFromUtf8("{").concat(range.getTag()).concat(ByteString.copyFromUtf8("}"));

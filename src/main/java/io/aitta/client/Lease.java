@@ -9,9 +9,10 @@ import java.util.concurrent.TimeUnit;
  * The possession of a {@link Mutex}, or the leadership of an {@link Election}. It is renewed in the background until it
  * is closed or lost. Thread-safe.
  *
- * <p>It is renewed after each fifth of its duration. It is lost four fifths after the last successful renewal was
- * <em>sent</em>, whereas others wait for the whole duration after they have <em>seen</em> that renewal. The last fifth
- * is the holder's time to stop, and covers the drift between the clocks.
+ * <p>The lease is renewed after each fifth of its duration. The holder considers it lost once four fifths of the
+ * duration have passed since the last successful renewal was <em>sent</em>, whereas other contenders wait for the whole
+ * duration after they have <em>seen</em> that renewal. The last fifth is the holder's time to stop, and covers the
+ * drift between the clocks.
  */
 public final class Lease implements AutoCloseable {
     private final AittaTable table;
@@ -24,7 +25,7 @@ public final class Lease implements AutoCloseable {
     private long renewedNanos;
     private boolean ended;
 
-    /** @param sentNanos when the write that acquired the lock was sent */
+    /** @param sentNanos the {@link System#nanoTime} at which the write that acquired the lock was sent */
     Lease(AittaTable table, String key, LockClaim claim, long token, long sentNanos) {
         this.table = table;
         this.key = key;
@@ -38,8 +39,8 @@ public final class Lease implements AutoCloseable {
 
     /**
      * The fencing token, which is higher than that of every earlier holder. A paused process cannot notice that it has
-     * lost the lock. So send the token to the resource that the lock protects, and let that reject lower tokens than
-     * it has seen.
+     * lost the lock. So send the token to the resource that the lock protects, and have the resource reject any token
+     * that is lower than the highest it has seen.
      */
     public long token() {
         return token;
@@ -66,7 +67,8 @@ public final class Lease implements AutoCloseable {
     /**
      * Releases the lock, or resigns as leader. Idempotent, and harmless after the lock was lost.
      *
-     * @throws AittaException if the cluster has not confirmed it. The lease then runs out
+     * @throws AittaException if the cluster has not confirmed the release. The lock then becomes free when the lease
+     *     expires
      */
     @Override
     public void close() {
@@ -80,7 +82,10 @@ public final class Lease implements AutoCloseable {
         return Condition.hasValue(claim.text());
     }
 
-    /** A renewal that fails needs no handling: either a later one succeeds, or the lease expires. */
+    /**
+     * Sends a renewal and schedules the next one. A failed renewal needs no handling: either a later one succeeds, or
+     * the lease expires.
+     */
     private void renew() {
         if (isHeld()) {
             after(fifthNanos, this::renew);
@@ -113,12 +118,16 @@ public final class Lease implements AutoCloseable {
     private void lose() {
         if (!ended) {
             ended = true;
-            // A listener that blocks must not delay the renewals and notices of other leases.
+            // Notify on a new thread, so that a listener that blocks cannot delay the renewals and notifications of
+            // other leases.
             new Thread(() -> lost.complete(null), "aitta-lease-lost").start();
         }
     }
 
-    /** Not on the client's timer: the loss must be reported even after the client was closed. */
+    /**
+     * Runs a task after a delay. It uses the JDK's timer instead of the client's, because the loss of a lease must be
+     * reported even after the client was closed.
+     */
     private static void after(long nanos, Runnable task) {
         CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS, Runnable::run)
                 .execute(task);

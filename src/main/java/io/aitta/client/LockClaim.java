@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 record LockClaim(String id, Duration lease, String holder) {
     private static final Pattern FORMAT = Pattern.compile("(?s)lock (\\S+) (\\d{1,12})ms (.*)");
 
-    /** The most by which the clocks of two primaries differ. A key can expire this much too early. */
+    /** The assumed maximum clock skew between two primaries. After a failover, a key can expire this much too early. */
     private static final Duration MAX_CLOCK_SKEW = Duration.ofSeconds(10);
 
     /** @throws Rejected if the key holds other data, which a lock must not overwrite */
@@ -32,7 +32,10 @@ record LockClaim(String id, Duration lease, String holder) {
         return "lock " + id + " " + lease.toMillis() + "ms " + holder;
     }
 
-    /** The time to live only removes a claim for which nobody waits. */
+    /**
+     * Writes this claim to the lock's key if the condition holds. The key's time to live only cleans up an abandoned
+     * claim; contenders measure the lease themselves and do not wait for the key to expire.
+     */
     AittaFuture<SetResult> write(AittaTable table, String key, Condition condition) {
         var options = SetOptions.DEFAULT.onlyIf(condition).expiringAfter(lease.plus(MAX_CLOCK_SKEW));
         return table.set(key, text(), options.returningPrevious());

@@ -18,10 +18,10 @@ final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse
     private final MultiGetRequest.Builder request;
     /** The outcome of each key; null until the first response. */
     private final ReadOutcome[] outcomes;
-    /** The positions of the keys in the next request. */
+    /** The indexes in {@link #keys} of the keys that the next attempt requests. */
     private int[] wanted;
 
-    /** @param keys at least one; the first one is the routing key */
+    /** @param keys at least one key. The first key decides which node gets the request */
     MultiGetCall(TableScope scope, List<ByteString> keys) {
         this(scope, List.copyOf(keys), MultiGetRequest.newBuilder().addAllKeys(keys));
     }
@@ -42,7 +42,7 @@ final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse
     }
 
     @Override
-    Optional<AittaException> absorb(MultiGetResponse reply, boolean doubted) {
+    Optional<AittaException> onResponse(MultiGetResponse reply, boolean isOutcomeUnknown) {
         if (reply.getReadsCount() != wanted.length) {
             throw new Unavailable(
                     ErrorReason.BAD_RESPONSE,
@@ -68,7 +68,7 @@ final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse
     }
 
     @Override
-    List<ReadOutcome> abort(AittaException why, boolean doubted) {
+    List<ReadOutcome> abort(AittaException why, boolean isOutcomeUnknown) {
         if (Arrays.asList(outcomes).contains(null)) {
             throw why;
         }

@@ -19,17 +19,18 @@ import java.util.stream.IntStream;
 /**
  * Writes multiple entries. A retry sends all of them again, in the same order and with the same sequence number. The
  * store identifies an entry by its position in the request, and returns the first outcome for an entry that it has
- * already applied. If a node stops accepting writes in the session, only the unwritten entries are resent, in a new
- * session. FAST writes have no session, so only their rejected entries are retried.
+ * already applied. If a node stops accepting writes in the write session, only the unwritten entries are resent, in a
+ * new write session. FAST writes have no session, so only their rejected entries are retried.
  *
  * @param <O> the outcome of one entry
  */
 final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
     /**
-     * Converts the outcomes of entries.
+     * The functions that adapt this class to one kind of outcome.
      *
-     * @param of the outcomes in a reply
-     * @param failure returns null if the entry was written
+     * @param of extracts the outcome of each entry from a reply
+     * @param failure returns the error of an outcome; null if the entry was written
+     * @param failed creates the outcome for an error
      */
     record Outcomes<R, O>(
             Function<R, List<O>> of, Function<O, AittaException> failure, Function<AittaException, O> failed) {}
@@ -41,7 +42,7 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
     private final Message.Builder request;
     /** The field of the request that has the entries. */
     private final FieldDescriptor entriesField;
-    /** The positions of the entries in the next request. */
+    /** The indexes in {@link #outcomes} of the entries that the next attempt sends. */
     private int[] wanted;
 
     MultiWriteCall(
@@ -63,26 +64,26 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
     }
 
     @Override
-    Optional<AittaException> absorb(R reply, boolean doubted) {
+    Optional<AittaException> onResponse(R reply, boolean isOutcomeUnknown) {
         List<O> responses = convert.of().apply(reply);
         if (responses.size() != wanted.length) {
             throw new OutcomeUnknown(responses.size() + " results for a request for " + wanted.length + " entries");
         }
         AittaException again = null;
         AittaException sessionOver = null;
-        boolean isInDoubt = doubted;
+        boolean anyOutcomeUnknown = isOutcomeUnknown;
         for (int i = 0; i < wanted.length; i++) {
-            O outcome = merge(outcomes.get(wanted[i]), responses.get(i), doubted);
+            O outcome = merge(outcomes.get(wanted[i]), responses.get(i), isOutcomeUnknown);
             outcomes.set(wanted[i], outcome);
             AittaException failure = convert.failure().apply(outcome);
-            isInDoubt |= failure instanceof OutcomeUnknown;
-            if (failure != null && ticket != null && ticket.isOver(failure)) {
+            anyOutcomeUnknown |= failure instanceof OutcomeUnknown;
+            if (failure != null && ticket != null && ticket.isSessionUnusable(failure)) {
                 sessionOver = failure;
             } else if (mayRepeat(failure)) {
                 again = failure;
             }
         }
-        if (sessionOver != null && !isInDoubt && ticket.renew()) {
+        if (sessionOver != null && !anyOutcomeUnknown && ticket.renew()) {
             keepOnly(Objects::nonNull);
             return Optional.of(new Unavailable(sessionOver.reason(), sessionOver.getMessage()));
         }
@@ -99,8 +100,8 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
     }
 
     /**
-     * Narrows the request to the entries whose failure matches. Outside the original session, nodes cannot deduplicate
-     * entries that were already written.
+     * Narrows the request to the entries whose failure matches the predicate. This is needed for a retry without the
+     * original write session, in which nodes could not deduplicate the entries that were already written.
      */
     private void keepOnly(Predicate<AittaException> failure) {
         int[] rest = IntStream.range(0, wanted.length)
@@ -117,15 +118,15 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
     /**
      * Merges the outcomes of two attempts. Success is final, and an unknown outcome is replaced only by a definite one.
      */
-    private O merge(O before, O now, boolean doubted) {
+    private O merge(O before, O now, boolean isOutcomeUnknown) {
         AittaException failureBefore = before == null ? null : convert.failure().apply(before);
         if (before != null && failureBefore == null) {
             return before;
         }
-        return doubted || failureBefore instanceof OutcomeUnknown ? doubt(now) : now;
+        return isOutcomeUnknown || failureBefore instanceof OutcomeUnknown ? withUnknownOutcome(now) : now;
     }
 
-    private O doubt(O outcome) {
+    private O withUnknownOutcome(O outcome) {
         AittaException failure = convert.failure().apply(outcome);
         return failure == null ? outcome : convert.failed().apply(failure.afterLostTry());
     }
@@ -136,12 +137,12 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
     }
 
     @Override
-    List<O> abort(AittaException why, boolean doubted) {
+    List<O> abort(AittaException why, boolean isOutcomeUnknown) {
         if (outcomes.contains(null)) {
             throw why;
         }
         return outcomes.stream()
-                .map(outcome -> doubted ? doubt(outcome) : outcome)
+                .map(outcome -> isOutcomeUnknown ? withUnknownOutcome(outcome) : outcome)
                 .toList();
     }
 }

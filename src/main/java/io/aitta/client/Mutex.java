@@ -69,7 +69,8 @@ public final class Mutex {
     /**
      * Waits for the lock. Once it has found the lock taken, it keeps waiting while the cluster is unavailable.
      *
-     * @param timeout zero for one attempt. A request in flight can exceed it by the table's deadline
+     * @param timeout the maximum time to wait; zero for a single attempt. A request in flight can extend the wait by up
+     *     to the table's deadline
      * @return empty if the lock was not acquired in time
      * @throws AittaException if the first or the last request fails; with WRONG_TYPE if the key holds other data
      */
@@ -86,13 +87,19 @@ public final class Mutex {
         }
     }
 
-    /** One acquisition, on the caller's thread. */
+    /**
+     * The state of one attempt to acquire the lock, from the first request until success or timeout. Used only on the
+     * caller's thread.
+     */
     private final class Contender {
         private final LockClaim claim = new LockClaim(UUID.randomUUID().toString(), lease, holder);
         private final long startNanos = System.nanoTime();
         private final long timeoutNanos;
 
-        /** The key's version when it was last seen (0: missing), and from when that version may be overwritten. */
+        /**
+         * The key's version when it was last seen; 0 if the key was missing. From {@link #freeAtNanos} on, the holder's
+         * lease has run out and that version may be overwritten.
+         */
         private long version;
 
         private long freeAtNanos = startNanos;
@@ -114,12 +121,12 @@ public final class Mutex {
             var isFree = Condition.hasVersion(sentNanos - freeAtNanos >= 0 ? version : 0);
             var result = claim.write(table, key, isFree).await();
             if (!result.applied()) {
-                saw(result.version(), result.previous().map(value -> LockClaim.parse(value.bytes())));
+                onVersionSeen(result.version(), result.previous().map(value -> LockClaim.parse(value.bytes())));
                 return Optional.empty();
             }
             if (System.nanoTime() - sentNanos > lease.toNanos() / 2) {
                 // The response took so long that little of the lease is left.
-                saw(result.version(), Optional.of(claim));
+                onVersionSeen(result.version(), Optional.of(claim));
                 if (mayRepeat) {
                     return attempt(false);
                 }
@@ -128,10 +135,11 @@ public final class Mutex {
             return Optional.of(new Lease(table, key, claim, result.version(), sentNanos));
         }
 
-        private void saw(long newVersion, Optional<LockClaim> found) {
+        private void onVersionSeen(long newVersion, Optional<LockClaim> found) {
             if (newVersion != version) {
                 version = newVersion;
-                // Its own claim is left from an attempt whose response was lost or late.
+                // A claim with this contender's own id is left over from an attempt whose response was lost or late. It
+                // can be overwritten at once.
                 var rival = found.filter(other -> !other.id().equals(claim.id()));
                 freeAtNanos = System.nanoTime()
                         + rival.map(other -> other.lease().toNanos()).orElse(0L);
@@ -140,8 +148,8 @@ public final class Mutex {
 
         Optional<Lease> await() throws InterruptedException {
             try (var feed = table.watch(WatchTarget.key(key))) {
-                // Only an attempt after the watch has begun cannot miss the release. Without a watch, each lease's end
-                // still causes an attempt.
+                // Wait for the watch to start before the next attempt, or a release in between would be missed. If the
+                // watch does not start, the lock is still tried whenever the holder's lease would end.
                 feed.standing()
                         .toCompletableFuture()
                         .completeOnTimeout(null, waitNanos(), TimeUnit.NANOSECONDS)
@@ -176,9 +184,9 @@ public final class Mutex {
                         .filter(change -> change.version() > version)
                         .ifPresent(change -> {
                             if (change.kind() == Change.Kind.SET) {
-                                saw(change.version(), Optional.of(LockClaim.parse(change.value())));
+                                onVersionSeen(change.version(), Optional.of(LockClaim.parse(change.value())));
                             } else {
-                                saw(0, Optional.empty());
+                                onVersionSeen(0, Optional.empty());
                             }
                         });
             }

@@ -18,25 +18,28 @@ final class NodeStats {
     /** The time after which a node's latency estimate expires, so that a slow node gets another chance. */
     private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(2);
     /** A node is considered faster if its latency is less than half, and at least a millisecond lower. */
-    private static final int CLEARLY = 2;
+    private static final int FASTER_FACTOR = 2;
 
-    private static final long CLEARLY_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+    private static final long FASTER_MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
     /**
-     * The number of samples needed for a latency estimate. The first response is excluded, because it includes
-     * connection setup.
+     * The number of samples needed for a latency estimate. The first response is not counted, because its latency
+     * includes connection setup.
      */
-    private static final int ENOUGH = 8;
+    private static final int MIN_SAMPLES = 8;
 
-    /** Fields are written without a lock, because a lost update is harmless. */
+    /** What is known about one node. The fields are written without a lock, because a lost update is harmless. */
     private static final class Record {
         volatile boolean responding;
         /** The time of the last failed call or ping; 0 if the node has responded since. */
         volatile long failedAtNanos;
 
         final AtomicBoolean isPinging = new AtomicBoolean();
-        /** A moving average. */
+        /** The moving average of the node's read latency. */
         volatile long latencyNanos;
-        /** The number of responses in the average, the first included; at most one above {@link #ENOUGH}. */
+        /**
+         * The number of responses since the average was reset, including the uncounted first one. It is capped at
+         * {@link #MIN_SAMPLES} + 1.
+         */
         volatile int responses;
 
         volatile long observedAtNanos;
@@ -76,7 +79,7 @@ final class NodeStats {
         int responses = record.responses;
         record.latencyNanos =
                 responses <= 1 ? tookNanos : record.latencyNanos + (tookNanos - record.latencyNanos) / responses;
-        record.responses = Math.min(responses + 1, ENOUGH + 1);
+        record.responses = Math.min(responses + 1, MIN_SAMPLES + 1);
         record.observedAtNanos = nanos.getAsLong();
     }
 
@@ -86,7 +89,10 @@ final class NodeStats {
         return record != null && record.responding;
     }
 
-    /** Also starts a ping if one is due, so a node is pinged only while it is a routing candidate. */
+    /**
+     * Returns whether the node has failed and not responded since. It also starts a ping if one is due, so a node is
+     * pinged only while the router considers it for calls.
+     */
     boolean isSuspect(Endpoint node, long nowNanos) {
         Record record = records.get(node);
         long failedAt = record == null ? 0 : record.failedAtNanos;
@@ -104,17 +110,17 @@ final class NodeStats {
     boolean isClearlyFaster(Endpoint node, Endpoint other, long nowNanos) {
         long mine = latency(node, nowNanos);
         long others = latency(other, nowNanos);
-        return mine != 0 && others != 0 && mine < others / CLEARLY && mine < others - CLEARLY_NANOS;
+        return mine != 0 && others != 0 && mine < others / FASTER_FACTOR && mine < others - FASTER_MARGIN_NANOS;
     }
 
     void forgetOthersThan(Set<Endpoint> nodes) {
         records.keySet().retainAll(nodes);
     }
 
-    /** Returns 0 if the latency is unknown. */
+    /** Returns the node's average latency in nanoseconds; 0 if there are too few samples, or they are too old. */
     private long latency(Endpoint node, long nowNanos) {
         Record record = records.get(node);
-        if (record == null || record.responses <= ENOUGH) {
+        if (record == null || record.responses <= MIN_SAMPLES) {
             return 0;
         }
         if (nowNanos - record.observedAtNanos > FRESH_NANOS) {

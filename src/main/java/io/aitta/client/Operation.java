@@ -13,7 +13,7 @@ public final class Operation {
     private final ByteString key;
     private final TransactionOperation message;
 
-    /** @param kind sets one kind of operation, with its key */
+    /** @param kind fills in the message with the operation and its key */
     private Operation(ByteString key, Consumer<TransactionOperation.Builder> kind) {
         var builder = TransactionOperation.newBuilder();
         kind.accept(builder);

@@ -77,7 +77,7 @@ public final class PartitionStream implements AutoCloseable {
             if (!(arrival.end() instanceof AittaException.Rejected)) {
                 router.stats().failed(node);
             }
-            // Later calls fail in the same way.
+            // Put the error back, so that later calls of this method throw it too.
             arrivals.add(arrival);
             throw arrival.end();
         }
@@ -88,7 +88,7 @@ public final class PartitionStream implements AutoCloseable {
         return Optional.of(arrival.record());
     }
 
-    /** Idempotent. */
+    /** Cancels the stream. Idempotent. */
     @Override
     public void close() {
         stream.cancel("the stream was closed", null);

@@ -13,8 +13,8 @@ import java.util.Locale;
 import java.util.stream.IntStream;
 
 /**
- * A Redis command. Only nodes know the commands, so it has both the
- * session of a write and the consistency of a read.
+ * A call that runs a Redis command. The client does not know whether the command reads or writes, so the request
+ * carries both a write session stamp and a read consistency.
  */
 final class RedisCall extends RetryableCall.Single<ExecuteRequest, ExecuteResponse, RedisReply> {
     private RedisCall(TableScope scope, ExecuteRequest.Builder request) {
@@ -44,7 +44,7 @@ final class RedisCall extends RetryableCall.Single<ExecuteRequest, ExecuteRespon
         return result;
     }
 
-    /** A wrong guess only costs a hop between nodes. */
+    /** Guesses the command's first key, to choose a node. A wrong guess only costs an extra hop between nodes. */
     private static ByteString likelyKey(List<ByteString> command) {
         if (command.size() < 2) {
             return ByteString.EMPTY;

@@ -49,9 +49,9 @@ final class ResumableStream<Q, R> {
     private boolean stopped;
 
     /**
-     * @param timer the stream stops when it is shut down
+     * @param timer schedules the reopening. The stream stops once the timer is shut down
      * @param request creates the request for each new stream
-     * @param place null for any node
+     * @param place the table and key whose replicas should serve the stream; null for any node
      */
     ResumableStream(
             Transport transport,
@@ -88,7 +88,7 @@ final class ResumableStream<Q, R> {
         }
     }
 
-    /** Idempotent. */
+    /** Cancels the stream for good. Idempotent. */
     synchronized void close() {
         stopped = true;
         if (connection != null) {
@@ -142,8 +142,8 @@ final class ResumableStream<Q, R> {
             if (isOpen(this)) {
                 router.stats().responded(node);
                 handler.next(response);
-                // Count the response only after it is handled. If the handler throws, the stream breaks and the demand
-                // carries over to the next one.
+                // Reduce the demand only after the response is handled. If the handler throws, the stream breaks, and
+                // the next stream must request this response again.
                 handled();
             }
         }

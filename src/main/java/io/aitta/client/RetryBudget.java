@@ -20,7 +20,7 @@ final class RetryBudget {
     }
 
     /** Returns whether one more retry can be sent now, and counts it. */
-    synchronized boolean take(long nowNanos) {
+    synchronized boolean tryAcquire(long nowNanos) {
         double earned = (nowNanos - filledAtNanos) / 1e9 * perSecond;
         left = Math.min(left + earned, (double) perSecond * SECONDS_IN_RESERVE);
         filledAtNanos = nowNanos;

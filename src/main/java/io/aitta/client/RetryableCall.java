@@ -23,12 +23,14 @@ import java.util.stream.IntStream;
  */
 abstract class RetryableCall<Q, R, T> {
     final MethodDescriptor<Q, R> method;
-    /** If this is IDEMPOTENCY_UNKNOWN, the call is not retried after its reply was lost. */
+    /**
+     * Whether it is safe to send the call twice. With IDEMPOTENCY_UNKNOWN, it is not retried after a reply was lost.
+     */
     final IdempotencyLevel idempotency;
-    /** Null if any node can respond. */
+    /** The table and key by which the call is routed; null if any node will do. */
     final Place place;
 
-    /** The sequence number of a write; null for FAST writes and other calls. */
+    /** The call's sequence number in the write session; null for FAST writes and for calls that cannot write. */
     final Sessions.Ticket ticket;
 
     /** Whether this is a write with {@link Acknowledgement#FAST}. */
@@ -68,8 +70,8 @@ abstract class RetryableCall<Q, R, T> {
         this.place = new Place(scope.table(), key.toByteArray());
         this.isFast = fields.consistency() == null && scope.acknowledgement() == Acknowledgement.FAST;
         if (fields.consistency() == null) {
-            // Nodes deduplicate retried writes by sequence number. A FAST write has no session, because it is
-            // acknowledged before a node could report that the session was rejected.
+            // Nodes deduplicate retried writes by sequence number. A FAST write has no write session, because it is
+            // acknowledged before a node could report that it rejects the session.
             this.idempotency = isFast ? IdempotencyLevel.IDEMPOTENCY_UNKNOWN : IdempotencyLevel.IDEMPOTENT;
             this.ticket = isFast ? null : scope.sessions().begin();
             this.consistency = null;
@@ -105,10 +107,10 @@ abstract class RetryableCall<Q, R, T> {
     /**
      * Adds a reply to the result.
      *
-     * @param doubted whether an earlier attempt may have been executed
+     * @param isOutcomeUnknown whether an earlier attempt got no reply, and so may have been executed
      * @return the reason for another attempt; empty if the call is complete
      */
-    abstract Optional<AittaException> absorb(R reply, boolean doubted);
+    abstract Optional<AittaException> onResponse(R reply, boolean isOutcomeUnknown);
 
     /** Returns the combined result of the replies. */
     abstract T result();
@@ -117,9 +119,9 @@ abstract class RetryableCall<Q, R, T> {
      * Completes the call without a further attempt: returns a partial result if there is one, and throws {@code why}
      * otherwise.
      *
-     * @param doubted whether an attempt without a reply may have been executed
+     * @param isOutcomeUnknown whether an attempt without a reply may have been executed
      */
-    T abort(AittaException why, boolean doubted) {
+    T abort(AittaException why, boolean isOutcomeUnknown) {
         throw why;
     }
 
@@ -130,7 +132,7 @@ abstract class RetryableCall<Q, R, T> {
         }
     }
 
-    /** Returns the partitions that the call is about. */
+    /** Returns the partitions that the call may read. A SESSION read sends the log positions it has seen of these. */
     IntStream partitions(SlotMap slots) {
         return IntStream.of(slots.partitionOf(place.key()));
     }
@@ -160,7 +162,7 @@ abstract class RetryableCall<Q, R, T> {
         }
 
         @Override
-        Optional<AittaException> absorb(R reply, boolean doubted) {
+        Optional<AittaException> onResponse(R reply, boolean isOutcomeUnknown) {
             first = reply;
             return Optional.empty();
         }

@@ -47,7 +47,7 @@ final class RetryingInvoker {
     /** No attempt is started with less time left, because it would time out and mask the previous attempt's error. */
     private static final long MIN_TIME_LEFT_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    private static final Set<ErrorReason> NODE_IS_GONE =
+    private static final Set<ErrorReason> NODE_UNAVAILABLE =
             Set.of(ErrorReason.UNREACHABLE, ErrorReason.STOPPING, ErrorReason.DISK_STALLED);
     private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
 
@@ -55,28 +55,31 @@ final class RetryingInvoker {
     private final Router router;
     private final RetryBudget budget;
     private final ScheduledExecutorService timer;
-    private final Runnable atFirst;
+    private final Runnable onFirstCall;
     private final SessionWatermarks seen = new SessionWatermarks(SessionWatermarks.MAX_POSITIONS);
     private final AtomicBoolean begun = new AtomicBoolean();
     private final AtomicBoolean refreshing = new AtomicBoolean();
-    /** The newest epoch in any reply. Until the router has it, its slot maps may not place all positions. */
+    /**
+     * The highest topology epoch that any reply has reported. While the router's topology is older, the router may not
+     * know all partitions, so a SESSION read sends every log position that it has for the table.
+     */
     private final AtomicLong newestEpoch = new AtomicLong();
 
     private volatile boolean closed;
 
-    /** @param atFirst runs once, before the first call */
+    /** @param onFirstCall runs once, before the first call */
     RetryingInvoker(
-            Transport transport, Router router, RetryBudget budget, ScheduledExecutorService timer, Runnable atFirst) {
+            Transport transport, Router router, RetryBudget budget, ScheduledExecutorService timer, Runnable onFirstCall) {
         this.transport = transport;
         this.router = router;
         this.budget = budget;
         this.timer = timer;
-        this.atFirst = atFirst;
+        this.onFirstCall = onFirstCall;
     }
 
     /** Starts a call. If the future fails, it is always with an {@link AittaException}. */
     <Q, R, T> AittaFuture<T> begin(RetryableCall<Q, R, T> call, Duration deadline) {
-        runAtFirst();
+        runOnFirstCall();
         var attempts = new Attempts<>(call, System.nanoTime() + deadline.toNanos());
         attempts.next();
         return attempts.result;
@@ -98,13 +101,13 @@ final class RetryingInvoker {
             Supplier<Q> request,
             Router.Place place,
             ResumableStream.Handler<R> handler) {
-        runAtFirst();
+        runOnFirstCall();
         return new ResumableStream<>(transport, router, timer, method, request, place, handler);
     }
 
-    private void runAtFirst() {
+    private void runOnFirstCall() {
         if (!begun.get() && begun.compareAndSet(false, true)) {
-            atFirst.run();
+            onFirstCall.run();
         }
     }
 
@@ -120,21 +123,26 @@ final class RetryingInvoker {
     }
 
     /**
-     * Returns the consistency that a read must ask for. SESSION becomes STRONG when the client can no longer remember
-     * all positions that it has seen.
+     * Returns the consistency to send with a read. SESSION is upgraded to STRONG once the client has seen more
+     * partitions than it can remember log positions for.
      */
     Consistency effective(String table, Consistency asked) {
         return seen.isFull() && followsPositions(table, asked) ? Consistency.STRONG : asked;
     }
 
-    /** Returns whether a read may be a SESSION read. An unknown default of the table may be SESSION. */
+    /**
+     * Returns whether a read may have SESSION consistency, and so must carry log positions. This includes a read that
+     * uses the table's default while that default is not known yet.
+     */
     private boolean followsPositions(String table, Consistency consistency) {
         ReadConsistency level = level(table, consistency);
         return level == ReadConsistency.READ_CONSISTENCY_SESSION
                 || level == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED;
     }
 
-    /** Returns the table's default if the read does not ask for a consistency; UNSPECIFIED if that is unknown. */
+    /**
+     * Returns the level that the read asks for, or else the table's default; UNSPECIFIED if that default is unknown.
+     */
     private ReadConsistency level(String table, Consistency asked) {
         return asked.level() == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED
                 ? router.defaultConsistency(table)
@@ -210,12 +218,15 @@ final class RetryingInvoker {
         private final RetryableCall<Q, R, T> call;
         private final long deadlineNanos;
         private final Router.Preference preference;
-        /** The nodes that were tried in this round. When all were tried, a new round starts. */
+        /**
+         * The nodes that this call has tried. The set is cleared when no better candidate is left, so they are tried
+         * again.
+         */
         private Set<Endpoint> tried = Set.of();
 
         private int tries;
-        /** Whether a node may have executed an attempt that got no reply. */
-        private boolean doubted;
+        /** Whether an attempt got no reply, so that a node may have executed it. */
+        private boolean isOutcomeUnknown;
 
         Attempts(RetryableCall<Q, R, T> call, long deadlineNanos) {
             this.call = call;
@@ -246,7 +257,8 @@ final class RetryingInvoker {
                 } else if (fetches) {
                     abort(AittaException.of(failure));
                 } else {
-                    // The fetch ran under another write's deadline. This write may still have time to retry.
+                    // Another write fetched the start time of the write session, under its own deadline. This write may
+                    // still have time to retry.
                     tries++;
                     retry(AittaException.of(failure));
                 }
@@ -322,7 +334,7 @@ final class RetryingInvoker {
                 router.stats().took(node, System.nanoTime() - startedNanos);
             }
             learn(call.header(reply), call.place);
-            Optional<AittaException> again = call.absorb(reply, doubted);
+            Optional<AittaException> again = call.onResponse(reply, isOutcomeUnknown);
             if (again.isEmpty()) {
                 call.end();
                 result.complete(call.result());
@@ -334,10 +346,10 @@ final class RetryingInvoker {
 
         private void failed(Endpoint node, AittaException error) {
             boolean silent = error instanceof OutcomeUnknown || error.reason() == ErrorReason.DEADLINE_EXCEEDED;
-            if (silent || isGone(error)) {
+            if (silent || isNodeUnavailable(error)) {
                 router.stats().failed(node);
             }
-            doubted |= error instanceof OutcomeUnknown;
+            isOutcomeUnknown |= error instanceof OutcomeUnknown;
             if (!(error instanceof Rejected)) {
                 refresh(tried);
             }
@@ -345,29 +357,30 @@ final class RetryingInvoker {
         }
 
         private void retry(AittaException error) {
-            boolean isSessionOver = call.ticket != null && call.ticket.isOver(error);
-            if (isSessionOver && !doubted && call.ticket.renew()) {
+            boolean isSessionOver = call.ticket != null && call.ticket.isSessionUnusable(error);
+            if (isSessionOver && !isOutcomeUnknown && call.ticket.renew()) {
                 next();
                 return;
             }
-            boolean safe = call.idempotency != IdempotencyLevel.IDEMPOTENCY_UNKNOWN || !doubted;
-            // If one partition has forgotten the session, a retry in the same session cannot finish the write.
+            boolean safe = call.idempotency != IdempotencyLevel.IDEMPOTENCY_UNKNOWN || !isOutcomeUnknown;
+            // A write to several partitions was applied in part, and one partition has forgotten the write session. A
+            // retry in the same session cannot finish the write.
             boolean isForgotten = isSessionOver && error instanceof OutcomeUnknown;
             if (error.retryAfter().isEmpty() || isForgotten || !safe) {
                 abort(error);
                 return;
             }
-            boolean elsewhere = isGone(error) && router.hasMoreThan(tried);
+            boolean elsewhere = isNodeUnavailable(error) && router.hasMoreThan(tried);
             long delay = elsewhere
                     ? 0
                     : Math.max(
                             error.retryAfter().get().toMillis(),
                             BACKOFF_MILLIS.jitteredDelay(tries - 1, ThreadLocalRandom.current()::nextLong));
             long left = deadlineNanos - System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(delay);
-            // The budget protects a struggling cluster. SESSION_FULL is exempt: it only means that this client has
-            // outrun its session's capacity.
-            boolean isFree = elsewhere || error.reason() == ErrorReason.SESSION_FULL;
-            if (left < MIN_TIME_LEFT_NANOS || !isFree && !budget.take(System.nanoTime())) {
+            // The retry budget protects a struggling cluster. SESSION_FULL is exempt: it only means that this client
+            // has more unacknowledged writes than its write session can hold.
+            boolean isExemptFromBudget = elsewhere || error.reason() == ErrorReason.SESSION_FULL;
+            if (left < MIN_TIME_LEFT_NANOS || !isExemptFromBudget && !budget.tryAcquire(System.nanoTime())) {
                 abort(error);
                 return;
             }
@@ -379,14 +392,14 @@ final class RetryingInvoker {
         }
 
         /** Returns whether only this node is unavailable, so that another one can be tried immediately. */
-        private static boolean isGone(AittaException error) {
-            return NODE_IS_GONE.contains(error.reason());
+        private static boolean isNodeUnavailable(AittaException error) {
+            return NODE_UNAVAILABLE.contains(error.reason());
         }
 
         private void abort(AittaException why) {
             call.end();
             try {
-                result.complete(call.abort(doubted ? why.afterLostTry() : why, doubted));
+                result.complete(call.abort(isOutcomeUnknown ? why.afterLostTry() : why, isOutcomeUnknown));
             } catch (AittaException e) {
                 result.completeExceptionally(e);
             }

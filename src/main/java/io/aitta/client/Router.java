@@ -33,7 +33,7 @@ import java.util.stream.IntStream;
  * and no allocation. {@link AddressChoice} decides by which addresses the nodes are known.
  *
  * <p>While there is no orchestrator, the topology may name an unreachable node as primary long after the other replicas
- * have elected a new one. They forward calls to it.
+ * have elected a new one. Calls still succeed, because those replicas forward them to the new primary.
  */
 final class Router {
     record Place(String table, byte[] key) {}
@@ -59,12 +59,12 @@ final class Router {
          * zone, all are here.
          */
         final Endpoint[][] near;
-        /** The same for replicas in the other zones of the client's region. */
+        /** Like {@link #near}, for the replicas in the other zones of the client's region. */
         final Endpoint[][] inRegion;
 
-        /** The same for replicas in other regions. */
+        /** Like {@link #near}, for the replicas in other regions. */
         final Endpoint[][] far;
-        /** The partition from which each was split, if any. */
+        /** For each partition that a split has created, the number of its parent. */
         final Map<Integer, Integer> parents = new HashMap<>();
 
         TableView(SlotMap slots, ReadConsistency defaultConsistency) {
@@ -79,7 +79,9 @@ final class Router {
     }
 
     /**
-     * @param all the nodes that are up or unreachable, and the configured endpoints; at least one
+     * The routing state derived from one topology.
+     *
+     * @param all the nodes that are up or unreachable, and the configured endpoints. Never empty
      * @param byNode the endpoint of each node id
      * @param absent the nodes that the cluster reports as unreachable or down
      */
@@ -120,18 +122,21 @@ final class Router {
                 new View(Topology.getDefaultInstance(), Addresses.NONE, Map.of(), all(List.of()), Map.of(), Set.of());
     }
 
-    /** The epoch of the last topology; 0 if none yet. */
+    /** The epoch of the topology in use; 0 before the first one has arrived. */
     long epoch() {
         return view.topology.getEpoch();
     }
 
-    /** The slots of a table's partitions; null: unknown. */
+    /** The map from slots to partitions of a table; null if the table is unknown. */
     SlotMap slots(String table) {
         TableView known = view.tables.get(table);
         return known == null ? null : known.slots;
     }
 
-    /** Adds the partitions from which these were split. A node that lags behind a split reads from one of those. */
+    /**
+     * Returns the given partitions plus all their ancestors, from which they were split. A SESSION read needs the
+     * ancestors' log positions too, because a node that has not applied a split yet serves the read from the parent.
+     */
     IntStream withAncestors(String table, IntStream partitions) {
         TableView known = view.tables.get(table);
         return known == null || known.parents.isEmpty()
@@ -151,7 +156,7 @@ final class Router {
     /**
      * Chooses the node for the next attempt of a call.
      *
-     * @param place null for any node
+     * @param place the table and key of the call; null for any node
      * @param tried the nodes that this call has tried; they are tried again if no others remain
      */
     Endpoint pick(Place place, Preference preference, Set<Endpoint> tried) {
@@ -170,8 +175,8 @@ final class Router {
     }
 
     /**
-     * Chooses the node for a whole-partition call: the primary's node if it is known and responsive, otherwise any
-     * node.
+     * Chooses the node for a whole-partition call: the primary's node if it is known and responsive, otherwise another
+     * replica's node, otherwise any node.
      */
     Endpoint pick(String table, int partition) {
         View known = view;
@@ -196,7 +201,7 @@ final class Router {
     void learn(String table, PartitionRoute route) {
         View current = view;
         TableView known = current.tables.get(table);
-        // A route has only the internal address.
+        // A route contains only the node's internal address. With other addresses, look the node up by its id.
         Endpoint primary =
                 current.addresses == Addresses.INTERNAL && !route.getEndpoint().isEmpty()
                         ? Endpoint.parse(route.getEndpoint())
@@ -206,7 +211,10 @@ final class Router {
         }
     }
 
-    /** Uses this topology from now on, unless it is older than the last one. Node states change within an epoch. */
+    /**
+     * Uses this topology from now on, unless it is older than the current one. A topology of the same epoch is also
+     * taken, because node states change within an epoch, except if it comes from a node in a minority.
+     */
     void learn(Topology topology) {
         synchronized (this) {
             if (topology.getEpoch() > epoch() || topology.getEpoch() == epoch() && !isFromMinority(topology)) {
@@ -257,7 +265,10 @@ final class Router {
         stats.forgetOthersThan(Set.of(view.all));
     }
 
-    /** An isolated node reports all others as unreachable. Trusting it would keep the client away from the majority. */
+    /**
+     * Whether the topology comes from a node that cannot reach a majority. Such a node reports the others as
+     * unreachable, and trusting those states would keep the client away from the majority.
+     */
     private static boolean isFromMinority(Topology topology) {
         var counted = topology.getNodesList().stream()
                 .filter(node -> !node.getDistant())
@@ -294,7 +305,10 @@ final class Router {
         return node.getState() == NodeState.NODE_STATE_UP || node.getState() == NodeState.NODE_STATE_DRAINING;
     }
 
-    /** A learner serves clients in its own region. During a migration it may not have its data yet. */
+    /**
+     * Whether this client may read from a learner. A learner serves only clients in its own region, and not during a
+     * migration, when it may not have its data yet.
+     */
     private boolean servesReads(Partition partition, Node learner) {
         return partition.getMigration() == 0 && !zone.isEmpty() && Zones.distance(zone, learner.getZone()) < 2;
     }
@@ -326,10 +340,13 @@ final class Router {
         table.far[number] = far.toArray(Endpoint[]::new);
     }
 
-    /** Returns the primary unless it has faults and another replica has none; null if neither is known. */
+    /**
+     * Returns the primary, or the nearest replica without a {@link #penalty} if the primary has a penalty
+     * or is unknown. Null if there is neither.
+     */
     private Endpoint primaryOrReplica(TableView table, int partition, Set<Endpoint> tried, long now) {
         Endpoint primary = table.primaries.get(partition);
-        if (primary != null && faults(primary, tried, now) == 0) {
+        if (primary != null && penalty(primary, tried, now) == 0) {
             return primary;
         }
         Endpoint replica = nearest(table, partition, tried, now);
@@ -342,13 +359,16 @@ final class Router {
         return found != null ? found : fastest(table.far[partition], tried, now);
     }
 
-    /** Returns the fastest good node, chosen at random among equals to spread reads; null if there is none. */
+    /**
+     * Returns the fastest node without a {@link #penalty}; null if there is none. Among equally fast nodes
+     * it chooses at random, to spread the reads.
+     */
     private Endpoint fastest(Endpoint[] nodes, Set<Endpoint> tried, long now) {
         Endpoint found = null;
         int start = nodes.length > 1 ? ThreadLocalRandom.current().nextInt(nodes.length) : 0;
         for (int i = 0; i < nodes.length; i++) {
             Endpoint node = nodes[(start + i) % nodes.length];
-            if (faults(node, tried, now) == 0 && (found == null || stats.isClearlyFaster(node, found, now))) {
+            if (penalty(node, tried, now) == 0 && (found == null || stats.isClearlyFaster(node, found, now))) {
                 found = node;
             }
         }
@@ -356,25 +376,26 @@ final class Router {
     }
 
     /**
-     * Returns the node with the fewest faults.
+     * Returns the node with the lowest {@link #penalty}.
      *
      * @param wanted the node to prefer in a tie; null to choose at random
      */
     private Endpoint best(Endpoint[] all, Endpoint wanted, Set<Endpoint> tried, long now) {
         int start = ThreadLocalRandom.current().nextInt(all.length);
         Endpoint best = wanted != null ? wanted : all[start];
-        for (int i = 0; i < all.length && faults(best, tried, now) > 0; i++) {
+        for (int i = 0; i < all.length && penalty(best, tried, now) > 0; i++) {
             Endpoint node = all[(start + i) % all.length];
-            best = faults(node, tried, now) < faults(best, tried, now) ? node : best;
+            best = penalty(node, tried, now) < penalty(best, tried, now) ? node : best;
         }
         return best;
     }
 
     /**
-     * Returns a penalty score, 0 for a good node. Retrying a responsive node beats waiting for a silent one: during an
-     * election the former fails fast, while the latter uses up the deadline.
+     * Returns a node's penalty: 1 if this call has tried it, plus 2 if it has stopped responding, plus 2 if the cluster
+     * reports it as unreachable or down. A responsive node that was tried thus beats a silent one: during an election
+     * the former fails fast, while the latter uses up the deadline.
      */
-    private int faults(Endpoint node, Set<Endpoint> tried, long now) {
+    private int penalty(Endpoint node, Set<Endpoint> tried, long now) {
         return (tried.contains(node) ? 1 : 0)
                 + (stats.isSuspect(node, now) ? 2 : 0)
                 + (view.absent.contains(node) ? 2 : 0);

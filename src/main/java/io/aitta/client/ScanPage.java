@@ -4,7 +4,8 @@ import com.google.protobuf.ByteString;
 import java.util.List;
 
 /**
- * One page of a scan. Entries are grouped by partition, and ordered by key within each partition.
+ * One page of a scan. The entries are in no particular order, unless the scan is
+ * {@linkplain ScanOptions#ordered ordered}.
  *
  * @param entries can be empty even if more pages follow
  * @param cursor the position from which to continue, for the same table and range; empty if this is the last page

@@ -5,13 +5,16 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The start time of a session, by the cluster's clock. The first write fetches it from a node. Writes that arrive
+ * The start time of a write session, by the cluster's clock. The first write fetches it from a node. Writes that arrive
  * meanwhile wait for the same response, and are released in arrival order. Thread-safe.
  */
 final class SessionStart {
     private final ArrayDeque<CompletableFuture<Void>> waiting = new ArrayDeque<>();
     private volatile long millis;
-    /** Set only when all waiting writes have been released, so that later ones cannot overtake them. */
+    /**
+     * Whether writes may be sent without waiting. It is set only after all waiting writes have been released, so that
+     * later writes cannot overtake them.
+     */
     private volatile boolean isKnown;
 
     private boolean isFetching;
@@ -47,7 +50,11 @@ final class SessionStart {
         return isFirst;
     }
 
-    /** @param failure null if the fetch has succeeded */
+    /**
+     * Reports the result of the fetch, and releases or fails the waiting writes.
+     *
+     * @param failure null if the fetch has succeeded
+     */
     void fetched(Long clusterMillis, Throwable failure) {
         if (failure != null) {
             abortFetch().forEach(write -> write.completeExceptionally(failure));

@@ -12,14 +12,18 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The newest log index of each partition that this client has seen in replies. A SESSION read must not be older. Tables
- * that were dropped are forgotten. Thread-safe.
+ * The newest log index of each partition that this client has seen in replies. A read with SESSION consistency sends
+ * these indexes, and is served only by a replica that has applied them. Tables that were dropped are forgotten.
+ * Thread-safe.
  */
 final class SessionWatermarks {
     /** The maximum number of partitions that are remembered. See {@link #isFull}. */
     static final int MAX_POSITIONS = 65_536;
 
-    /** A recreated table has a higher epoch, and its log indexes start over. */
+    /**
+     * Picks the newer of two positions. The table's creation epoch is compared first, because the log indexes start
+     * over when a table is dropped and created again.
+     */
     private static final BinaryOperator<Position> NEWER = BinaryOperator.maxBy(
             Comparator.comparingLong(Position::getTableEpoch).thenComparingLong(Position::getIndex));
 

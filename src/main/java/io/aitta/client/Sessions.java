@@ -10,9 +10,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Manages a client's write session. Nodes retain a session for a limited time, with a limited number of outcomes. When
- * a node stops accepting writes in it, later writes use a new session. Start times always come from the cluster, so the
- * local wall clock does not matter. Thread-safe.
+ * Manages a client's write session. Nodes retain a write session for a limited time, with a limited number of outcomes.
+ * When a node stops accepting writes in the current session, later writes use a new session. Start times always come
+ * from the cluster, so the local wall clock does not matter. Thread-safe.
  */
 final class Sessions {
     private static final Set<ErrorReason> REJECTED = Set.of(ErrorReason.SESSION_EXPIRED, ErrorReason.SESSION_AHEAD);
@@ -34,7 +34,7 @@ final class Sessions {
     final class Ticket {
         private WriteSession session;
         private long sequence;
-        /** The oldest outstanding sequence number at the time of the last attempt. */
+        /** The lowest sequence number that was in flight in the write session when this write was last sent. */
         private long acknowledgedBelow;
 
         private boolean renewed;
@@ -48,7 +48,9 @@ final class Sessions {
             return session.start;
         }
 
-        /** The {@link #start} of the session must have been fetched. */
+        /**
+         * Returns the write session stamp for the next attempt. The session's {@link #start} time must be known by now.
+         */
         Session stamp() {
             Session stamp = session.stamp(sequence);
             acknowledgedBelow = stamp.getAcknowledgedBelow();
@@ -61,11 +63,11 @@ final class Sessions {
         }
 
         /**
-         * Returns whether the session is no longer usable, and if so replaces it for later writes. This happens if it
-         * has expired, if its start time came from a node with a fast clock, or if it is stuck full behind an
-         * outstanding write.
+         * Returns whether this error means that the write session is no longer usable, and if so starts a new one for
+         * later writes. A session is unusable if it has expired, if its start time came from a node with a fast clock,
+         * or if it stays full because its oldest write is still outstanding.
          */
-        boolean isOver(AittaException error) {
+        boolean isSessionUnusable(AittaException error) {
             // After a partially applied write, the rejection is wrapped in an OutcomeUnknown.
             Throwable rejection = error instanceof OutcomeUnknown ? error.getCause() : error;
             if (rejection instanceof Rejected rejected && REJECTED.contains(rejected.reason())) {
@@ -80,7 +82,10 @@ final class Sessions {
             return staysFull;
         }
 
-        /** Moves the write to the new session, once. The write must not have been applied. */
+        /**
+         * Moves this write to the current write session, with a new sequence number. The write must not have been
+         * applied. Returns false, and does nothing, if the write was moved before.
+         */
         boolean renew() {
             if (renewed) {
                 return false;
@@ -106,7 +111,10 @@ final class Sessions {
 
         private long last;
 
-        /** @param startMillis as reported by a node; 0 if it must be fetched */
+        /**
+         * @param startMillis the session's start time in Unix milliseconds, as reported by a node; 0 if it must be
+         *     fetched
+         */
         WriteSession(long startMillis) {
             var id = new byte[CLIENT_ID_BYTES];
             new SecureRandom().nextBytes(id);
@@ -133,7 +141,11 @@ final class Sessions {
             return open.first();
         }
 
-        /** @param sequence a number in flight */
+        /**
+         * Returns the stamp that identifies a write to the nodes.
+         *
+         * @param sequence a sequence number that is in flight
+         */
         synchronized Session stamp(long sequence) {
             return Session.newBuilder()
                     .setClientId(clientId)

@@ -44,7 +44,7 @@ record TableScope(
     /** Starts a range call, which may span all partitions. */
     <Q, R, T> AittaFuture<T> begin(
             MethodDescriptor<Q, R> method, KeyRange range, Message.Builder request, Function<R, T> result) {
-        return begin(new RetryableCall.Single<>(this, method, range.nearKey(), request, result) {
+        return begin(new RetryableCall.Single<>(this, method, range.routingKey(), request, result) {
             @Override
             IntStream partitions(SlotMap slots) {
                 return slots.partitions();

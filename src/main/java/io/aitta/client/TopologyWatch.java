@@ -27,7 +27,7 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
     private volatile Topology last;
 
     /**
-     * @param timer the watch stops when it is shut down
+     * @param timer schedules reconnects. The watch stops once the timer is shut down
      * @param listener receives every newer topology, including those in which only the state of a node has changed, on
      *     a transport thread, one call at a time
      */
@@ -38,7 +38,8 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
     }
 
     private WatchTopologyRequest request() {
-        // Asks for the known epoch again, because node states may have changed while there was no stream.
+        // Claim to know one topology epoch less, so that the node sends the current epoch again: node states may have
+        // changed while there was no stream.
         return WatchTopologyRequest.newBuilder()
                 .setKnownEpoch(Math.max(0, delivered.getEpoch() - 1))
                 .setDifferences(true)

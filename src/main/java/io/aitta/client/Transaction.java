@@ -5,8 +5,8 @@ import io.aitta.proto.v1.TransactionRequest;
 
 /**
  * Conditions and two lists of operations. If all conditions hold, the first list is executed, otherwise the second,
- * atomically and in isolation from other writes. In a sharded table all keys need one slot, which keys with the same hash
- * tag have: {@code account:{42}:balance} and {@code account:{42}:log}. Immutable.
+ * atomically and in isolation from other writes. In a sharded table all keys must be in the same slot. Keys with the
+ * same hash tag are, such as {@code account:{42}:balance} and {@code account:{42}:log}. Immutable.
  *
  * <pre>{@code
  * Transaction buy = Transaction.builder()
@@ -41,7 +41,7 @@ public final class Transaction {
         return request.toBuilder();
     }
 
-    /** Returns any of the keys: all belong to one partition. */
+    /** Returns one of the transaction's keys, for routing. Any key will do, because all are in the same partition. */
     ByteString anyKey() {
         return anyKey;
     }
@@ -49,7 +49,7 @@ public final class Transaction {
     /** Builds a transaction. Not thread-safe. */
     public static final class Builder {
         private final TransactionRequest.Builder request = TransactionRequest.newBuilder();
-        /** Null if there are neither conditions nor operations. */
+        /** The key that was added last; null while there are neither conditions nor operations. */
         private ByteString anyKey;
 
         private Builder() {}
@@ -84,7 +84,7 @@ public final class Transaction {
             return this;
         }
 
-        /** @throws IllegalStateException if it has neither conditions nor operations */
+        /** @throws IllegalStateException if the transaction has neither conditions nor operations */
         public Transaction build() {
             if (anyKey == null) {
                 throw new IllegalStateException("a transaction needs at least one condition or operation");

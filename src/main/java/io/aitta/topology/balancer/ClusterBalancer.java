@@ -17,76 +17,76 @@ import java.util.stream.IntStream;
  * A single table never needs such a move.
  */
 final class ClusterBalancer {
-    // Slightly below 1, because of floating-point errors.
+    // A deviation of one whole replica. Slightly below 1, to allow for floating-point errors.
     private static final double ONE = 1 - 1e-6;
 
     private final List<TablePlan> tables;
     private final PlanNodes nodes;
-    // By node: its voter count across all tables, minus its share.
-    private final double[] beyond;
+    // By node: its number of voters across all tables, minus its share. Negative if the node has too few.
+    private final double[] excess;
 
     /** @param tables the tables, before any of their moves are planned */
     ClusterBalancer(List<TablePlan> tables, PlanNodes nodes) {
         this.tables = tables;
         this.nodes = nodes;
-        beyond = new double[nodes.count()];
+        excess = new double[nodes.count()];
         for (TablePlan table : tables) {
             if (!table.table().isMeta()) {
                 TableShares shares = table.shares();
                 // A voter outside the table's voter zones has no share to compare it with.
-                table.holdings().forEach(holding -> holding.voters()
-                        .forEach(node -> beyond[node] += holding.isInVoterZones(node) ? 1 : 0));
+                table.projections().forEach(projected -> projected.voters()
+                        .forEach(node -> excess[node] += projected.isInVoterZones(node) ? 1 : 0));
                 for (int carrier = 0; carrier < shares.carriers().size(); carrier++) {
-                    beyond[shares.carriers().get(carrier)] -= shares.shares()[carrier];
+                    excess[shares.carriers().get(carrier)] -= shares.shares()[carrier];
                 }
             }
         }
     }
 
-    /** Adds moves to the tables that are due for balancing. */
+    /** Adds moves to the plans of the tables that are due for balancing and are balanced on their own. */
     void plan() {
         tables.stream().filter(TablePlan::isBalanced).forEach(this::plan);
     }
 
     private void plan(TablePlan table) {
         int[] held = new int[nodes.count()];
-        table.holdings().forEach(holding -> holding.voters().forEach(node -> held[node]++));
-        for (int partition = 0; partition < table.holdings().size() && isUneven(); partition++) {
-            ProjectedPartition holding = table.holdings().get(partition);
-            if (!holding.isMoving() && holding.voters().stream().allMatch(nodes::isUp)) {
+        table.projections().forEach(projected -> projected.voters().forEach(node -> held[node]++));
+        for (int partition = 0; partition < table.projections().size() && isUneven(); partition++) {
+            ProjectedPartition projected = table.projections().get(partition);
+            if (!projected.isMoving() && projected.voters().stream().allMatch(nodes::isUp)) {
                 moveOf(table, partition, held).ifPresent(table.moves()::add);
             }
         }
     }
 
     private boolean isUneven() {
-        return IntStream.range(0, beyond.length).anyMatch(this::isAbove)
-                && IntStream.range(0, beyond.length).anyMatch(this::isBelow);
+        return IntStream.range(0, excess.length).anyMatch(this::isAbove)
+                && IntStream.range(0, excess.length).anyMatch(this::isBelow);
     }
 
     private boolean isAbove(int node) {
-        return nodes.isCarrier(node) && beyond[node] >= ONE;
+        return nodes.isCarrier(node) && excess[node] >= ONE;
     }
 
     private boolean isBelow(int node) {
-        return nodes.mayGet(node) && beyond[node] <= -ONE;
+        return nodes.canAcceptReplicas(node) && excess[node] <= -ONE;
     }
 
     private Optional<PlannedMove> moveOf(TablePlan table, int partition, int[] held) {
-        ProjectedPartition holding = table.holdings().get(partition);
+        ProjectedPartition projected = table.projections().get(partition);
         int bestFrom = -1;
         int bestTo = -1;
         double gain = 0;
-        for (int from : holding.voters()) {
-            for (int to = 0; to < beyond.length && isAbove(from); to++) {
+        for (int from : projected.voters()) {
+            for (int to = 0; to < excess.length && isAbove(from); to++) {
                 if (isBelow(to)
-                        && beyond[from] - beyond[to] > gain
-                        && !holding.isHeldBy(to)
+                        && excess[from] - excess[to] > gain
+                        && !projected.isHeldBy(to)
                         && staysBalanced(table.shares(), partition, held, from, to)
-                        && nodes.hasSpaceFor(holding, to)) {
+                        && nodes.hasSpaceFor(projected, to)) {
                     bestFrom = from;
                     bestTo = to;
-                    gain = beyond[from] - beyond[to];
+                    gain = excess[from] - excess[to];
                 }
             }
         }
@@ -95,9 +95,9 @@ final class ClusterBalancer {
         }
         held[bestFrom]--;
         held[bestTo]++;
-        beyond[bestFrom]--;
-        beyond[bestTo]++;
-        var move = PlannedMove.replace(holding.id(), nodes.id(bestFrom), nodes.id(bestTo), MOVE_CAUSE_BALANCE);
+        excess[bestFrom]--;
+        excess[bestTo]++;
+        var move = PlannedMove.replace(projected.id(), nodes.id(bestFrom), nodes.id(bestTo), MOVE_CAUSE_BALANCE);
         nodes.reserveSpace(move);
         return Optional.of(move);
     }

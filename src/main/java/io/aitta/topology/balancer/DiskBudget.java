@@ -9,8 +9,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Decides whether a replica fits on a node, besides those that are being moved there. A move in progress counts in
- * full, although part of its data may have arrived, so the error is on the safe side. Not thread-safe.
+ * Decides whether a replica fits on a node's disk, in addition to the replicas that are being moved there. A move in
+ * progress counts in full, although part of its data may have arrived, so the estimate errs on the safe side. Not
+ * thread-safe.
  */
 public final class DiskBudget {
     private final DiskCapacity capacity;
@@ -33,7 +34,7 @@ public final class DiskBudget {
         return !capacity.isFull(node) && capacity.bytesOf(partition) <= remainingBytes(node);
     }
 
-    /** Always true for a move that only removes a replica. */
+    /** Whether the move's target node has the disk space for it. Always true for a move that only removes a replica. */
     public boolean fits(PlannedMove move) {
         return move.to()
                 .map(to -> move.promotes() ? !capacity.isFull(to) : fits(move.partition(), to))

@@ -9,15 +9,16 @@ import java.util.Map;
 /**
  * How much data the nodes can take, and how large the partitions are, at one point in time. Immutable.
  *
- * @param availableBytes see {@link #available}; a node that is not listed has no limit
+ * @param availableBytes by node, the bytes that it can still take ({@link #available}); a node that is not listed has
+ *     no limit
  * @param partitionBytes the size of a partition's largest replica; a partition that is not listed is negligible
  */
 public record DiskCapacity(Map<NodeId, Long> availableBytes, Map<PartitionId, Long> partitionBytes) {
     public static final DiskCapacity UNLIMITED = new DiskCapacity(Map.of(), Map.of());
 
     /**
-     * Moves fill a node to this share of the space that its store can use. The rest is for growth and compaction: a
-     * node that was filled up to its reserve would reject the next write.
+     * Moves fill a node up to this percentage of the space that its store can use. The remaining space is for growth
+     * and compaction: a node that was filled up to its disk reserve would reject the next write.
      */
     public static final int WATERMARK_PERCENT = 80;
 
@@ -27,10 +28,11 @@ public record DiskCapacity(Map<NodeId, Long> availableBytes, Map<PartitionId, Lo
     }
 
     /**
-     * The bytes that a node can take until it reaches the watermark; negative if it is using its reserve.
+     * The bytes that a node can take until it reaches the watermark; negative if its free space is below its disk
+     * reserve.
      *
-     * @param bytesAboveReserve its free space minus its reserve
-     * @param storedBytes the size of its replicas
+     * @param bytesAboveReserve the node's free disk space minus its reserve
+     * @param storedBytes the total size of the node's replicas
      */
     public static long available(long bytesAboveReserve, long storedBytes) {
         return bytesAboveReserve < 0
@@ -38,7 +40,9 @@ public record DiskCapacity(Map<NodeId, Long> availableBytes, Map<PartitionId, Lo
                 : Math.max(0, (bytesAboveReserve + storedBytes) / 100 * WATERMARK_PERCENT - storedBytes);
     }
 
-    /** Whether the node is using its reserve, so that a voter on it makes its partition reject writes. */
+    /**
+     * Whether the node's free space is below its disk reserve. A partition with a voter on such a node rejects writes.
+     */
     public boolean isFull(NodeId node) {
         return availableBytes.getOrDefault(node, 0L) < 0;
     }

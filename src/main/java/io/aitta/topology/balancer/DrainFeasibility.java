@@ -22,14 +22,19 @@ final class DrainFeasibility {
     private final PlanNodes nodes;
     private final Map<PartitionId, Move> inProgress;
 
-    /** @param up nodes that can be reached now; the others are treated as lost only if they were declared lost */
+    /**
+     * @param up nodes that can be reached now. An unreachable node counts as lost only if the topology marks it as lost
+     */
     DrainFeasibility(Topology topology, Set<NodeId> up) {
         this.topology = topology;
         nodes = new PlanNodes(topology, new Planner.Conditions(up, Set.of()));
         inProgress = topology.moves().byPartition();
     }
 
-    /** The replicas that can no longer be placed in {@code after}. Reports the worst case of the first table. */
+    /**
+     * Finds replicas that have a node to go to in this topology, but not in {@code after}. Returns those of the worst
+     * affected partition of the first affected table; empty if there are none.
+     */
     Optional<UnmovableReplicas> lostIn(DrainFeasibility after) {
         for (TableInfo table : topology.tables()) {
             UnmovableReplicas worst = null;
@@ -37,9 +42,9 @@ final class DrainFeasibility {
                 List<UnmovableReplicas> was = unmovable(table, partition);
                 List<UnmovableReplicas> is = after.unmovable(table, partition);
                 for (int i = 0; i < is.size(); i++) {
-                    boolean isTaken = is.get(i).replicas() > was.get(i).replicas();
+                    boolean hasLostPlace = is.get(i).replicas() > was.get(i).replicas();
                     boolean isWorse = worst == null || is.get(i).replicas() > worst.replicas();
-                    worst = isTaken && isWorse ? is.get(i) : worst;
+                    worst = hasLostPlace && isWorse ? is.get(i) : worst;
                 }
             }
             if (worst != null) {
@@ -58,13 +63,13 @@ final class DrainFeasibility {
         var found = new LinkedHashMap<List<Object>, UnmovableReplicas>();
         for (PartitionInfo partition : topology.partitionsOn(node)) {
             TableInfo table = topology.table(partition.id().table()).orElseThrow();
-            ProjectedPartition holding = holding(table, partition);
-            String zone = holding.learnerGroupOf(position);
-            boolean isVoter = holding.voters().contains(position);
+            ProjectedPartition projected = projected(table, partition);
+            String zone = projected.learnerGroupOf(position);
+            boolean isVoter = projected.voters().contains(position);
             boolean isLearner =
-                    holding.learners().contains(position) && table.learners().containsKey(zone);
-            if (holding.hasMajority() && (isVoter || isLearner)) {
-                UnmovableReplicas ofAll = isVoter ? ofVoters(table, holding) : ofLearners(table, holding, zone);
+                    projected.learners().contains(position) && table.learners().containsKey(zone);
+            if (projected.hasMajority() && (isVoter || isLearner)) {
+                UnmovableReplicas ofAll = isVoter ? ofVoters(table, projected) : ofLearners(table, projected, zone);
                 if (ofAll.replicas() > 0) {
                     found.merge(List.of(ofAll.table(), ofAll.zone()), ofAll.ofOneNode(), UnmovableReplicas::and);
                 }
@@ -74,39 +79,39 @@ final class DrainFeasibility {
     }
 
     private List<UnmovableReplicas> unmovable(TableInfo table, PartitionInfo partition) {
-        ProjectedPartition holding = holding(table, partition);
-        var all = new ArrayList<UnmovableReplicas>(List.of(ofVoters(table, holding)));
-        table.learners().keySet().forEach(zone -> all.add(ofLearners(table, holding, zone)));
+        ProjectedPartition projected = projected(table, partition);
+        var all = new ArrayList<UnmovableReplicas>(List.of(ofVoters(table, projected)));
+        table.learners().keySet().forEach(zone -> all.add(ofLearners(table, projected, zone)));
         return all;
     }
 
-    private ProjectedPartition holding(TableInfo table, PartitionInfo partition) {
+    private ProjectedPartition projected(TableInfo table, PartitionInfo partition) {
         return ProjectedPartition.of(table, partition, inProgress.get(partition.id()), nodes);
     }
 
-    private UnmovableReplicas ofVoters(TableInfo table, ProjectedPartition holding) {
+    private UnmovableReplicas ofVoters(TableInfo table, ProjectedPartition projected) {
         int present = 0;
         int places = 0;
         for (int node = 0; node < nodes.count(); node++) {
-            boolean isVoter = holding.voters().contains(node);
+            boolean isVoter = projected.voters().contains(node);
             present += isVoter && !nodes.isLost(node) ? 1 : 0;
             places += canHave(node, isVoter) ? 1 : 0;
         }
-        int needed = Math.min(holding.wanted(), present);
+        int needed = Math.min(projected.wanted(), present);
         if (table.isMeta()) {
-            int enough = ReplicaRepair.enoughOfMeta(holding);
+            int enough = ReplicaRepair.metaVoterTarget(projected);
             needed = enough > 0 ? Math.min(needed, enough) : needed;
         }
         return new UnmovableReplicas(
-                table.name(), Optional.empty(), Math.max(0, needed - places), holding.wanted(), places);
+                table.name(), Optional.empty(), Math.max(0, needed - places), projected.wanted(), places);
     }
 
-    private UnmovableReplicas ofLearners(TableInfo table, ProjectedPartition holding, String zone) {
+    private UnmovableReplicas ofLearners(TableInfo table, ProjectedPartition projected, String zone) {
         int present = 0;
         int places = 0;
         for (int node = 0; node < nodes.count(); node++) {
-            if (holding.learnerGroupOf(node).equals(zone) && !holding.voters().contains(node)) {
-                boolean isLearner = holding.learners().contains(node);
+            if (projected.learnerGroupOf(node).equals(zone) && !projected.voters().contains(node)) {
+                boolean isLearner = projected.learners().contains(node);
                 present += isLearner && !nodes.isLost(node) ? 1 : 0;
                 places += canHave(node, isLearner) ? 1 : 0;
             }
@@ -116,8 +121,11 @@ final class DrainFeasibility {
         return new UnmovableReplicas(table.name(), Optional.of(zone), missing, wanted, places);
     }
 
-    /** Whether a node can hold a replica. A node that is temporarily down or has weight 0 can keep what it has. */
-    private boolean canHave(int node, boolean hasIt) {
-        return hasIt ? !nodes.isDraining(node) && !nodes.isLost(node) : nodes.mayGet(node);
+    /**
+     * Whether a node can hold a replica: keep the one that it has, or else get a new one. A node that is temporarily
+     * down or has weight 0 can keep a replica, but cannot get one.
+     */
+    private boolean canHave(int node, boolean hasReplica) {
+        return hasReplica ? !nodes.isDraining(node) && !nodes.isLost(node) : nodes.canAcceptReplicas(node);
     }
 }

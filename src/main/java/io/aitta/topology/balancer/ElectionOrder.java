@@ -7,11 +7,11 @@ import java.util.List;
 /**
  * Sorts the nodes of each partition by election preference. Nodes are identified by their position.
  *
- * <p>First it chooses the preferred primaries. Each partition takes the node that needs a primary most. Then primaries
- * are shifted along chains of partitions (node a gives one to b, b another one to c) while this improves the balance.
- * Balanced means that each node has its share by weight, rounded up or down. The primaries that a node has in other
- * tables decide whose share is rounded up. Then it sorts the other nodes so that, when a node is lost, its partitions
- * are taken over by many nodes.
+ * <p>First it chooses the preferred primaries. Each partition takes the node that is furthest below its share of
+ * primaries. Then primaries are shifted along chains (node a passes one partition to b, and b another partition to c)
+ * while this improves the balance. Balanced means that each node has its share by weight, rounded up or down. The
+ * primaries that a node has in other tables decide whose share is rounded up. Then it sorts the other nodes so that,
+ * when a node is lost, its partitions are taken over by many nodes.
  */
 final class ElectionOrder {
     // The cost if a node has one primary more than its share rounded up, or one less than its share rounded down. It
@@ -26,8 +26,8 @@ final class ElectionOrder {
 
     /**
      * @param shares how many primaries each node should have
-     * @param claims how many primaries each node lacks in other tables; nodes that lack more have their share rounded
-     *     up
+     * @param claims by node: how many primaries it lacks in other tables. The nodes that lack the most have their
+     *     shares rounded up
      * @param places the nodes of each partition, at least one; this class changes their order
      */
     ElectionOrder(double[] shares, double[] claims, int[][] places) {
@@ -52,9 +52,11 @@ final class ElectionOrder {
     }
 
     /**
-     * Changes only the first node of each partition, and only where this improves the balance.
+     * Balances the preferred primaries: chooses the first node of each partition, and changes an existing choice only
+     * where this improves the balance.
      *
-     * @param open partitions whose current first node does not matter
+     * @param open by partition: true if the partition has no preferred primary yet, so that its current first node is
+     *     ignored
      */
     void evenOut(boolean[] open) {
         for (int partition = 0; partition < places.length; partition++) {
@@ -141,8 +143,8 @@ final class ElectionOrder {
     }
 
     /**
-     * For each node, the partition whose primary it can take over from the previous node of a chain that starts at
-     * {@code giver}; -1 if no chain reaches it.
+     * Searches breadth-first for chains of nodes that start at {@code giver}. Returns, for each node, the partition
+     * whose primary the node can take over from its predecessor in the chain; -1 if no chain reaches the node.
      */
     private int[] chainsFrom(int giver) {
         int[][] ledBy = partitionsLed();

@@ -27,15 +27,15 @@ final class LearnerBalancer {
 
     private final Set<PartitionId> taken = new HashSet<>();
 
-    LearnerBalancer(List<ProjectedPartition> holdings, PlanNodes nodes, ReplicaRepair repair, TableLoad load) {
+    LearnerBalancer(List<ProjectedPartition> projections, PlanNodes nodes, ReplicaRepair repair, TableLoad load) {
         this.nodes = nodes;
         this.repair = repair;
         this.load = load;
-        for (ProjectedPartition holding : holdings) {
-            if (!holding.isMoving() && holding.hasMajority()) {
-                holding.learners().stream().filter(nodes::isUp).forEach(node -> movable.computeIfAbsent(
+        for (ProjectedPartition projected : projections) {
+            if (!projected.isMoving() && projected.hasMajority()) {
+                projected.learners().stream().filter(nodes::isUp).forEach(node -> movable.computeIfAbsent(
                                 node, any -> new ArrayList<>())
-                        .add(holding));
+                        .add(projected));
             }
         }
     }
@@ -52,19 +52,19 @@ final class LearnerBalancer {
     private Optional<PlannedMove> next() {
         return movable.keySet().stream()
                 .sorted(Comparator.<Integer, Boolean>comparing(node -> nodes.weight(node) > 0)
-                        .thenComparing((one, other) -> load.compareFilled(other, one, 0)))
+                        .thenComparing((one, other) -> load.compareLoad(other, one, 0)))
                 .flatMap(from -> moveFrom(from).stream())
                 .findFirst();
     }
 
     private Optional<PlannedMove> moveFrom(int from) {
-        for (ProjectedPartition holding : movable.get(from)) {
-            Optional<Integer> to = taken.contains(holding.id())
+        for (ProjectedPartition projected : movable.get(from)) {
+            Optional<Integer> to = taken.contains(projected.id())
                     ? Optional.empty()
-                    : repair.nodeForLearner(holding, List.of(), holding.learnerGroupOf(from));
-            if (to.filter(node -> load.isEvenerAt(node, from)).isPresent()) {
-                taken.add(holding.id());
-                return Optional.of(repair.replaceLearner(holding, from, to.get(), MOVE_CAUSE_BALANCE));
+                    : repair.nodeForLearner(projected, List.of(), projected.learnerGroupOf(from));
+            if (to.filter(node -> load.improvesBalance(node, from)).isPresent()) {
+                taken.add(projected.id());
+                return Optional.of(repair.replaceLearner(projected, from, to.get(), MOVE_CAUSE_BALANCE));
             }
         }
         return Optional.empty();

@@ -6,10 +6,10 @@ import java.util.Arrays;
  * Balances the replicas of a table with the fewest moves, as a minimum-cost flow.
  *
  * <p>Each partition sends one unit for each of its replicas into zones, within the limits for that zone. A zone passes
- * each unit to a different node, at cost 0 if the node holds the partition already, else at cost 1. A node sheds its
- * share, rounded up or down. A flow within all these limits is a balanced placement, and its cost is the number of new
- * replicas. The flow also decides which nodes are rounded up. The shares are such a flow in fractions, and all limits
- * are integers, so an integral flow exists.
+ * each unit to a different node, at cost 0 if the node holds the partition already, else at cost 1. Each node passes as
+ * many units to the hub as its share, rounded up or down. A flow within all these limits is a balanced placement, and
+ * its cost is the number of new replicas. The flow also decides which nodes are rounded up. The shares are such a flow
+ * in fractions, and all limits are integers, so an integral flow exists.
  *
  * <p>Algorithm: successive shortest paths (Ahuja, Magnanti, Orlin, Network Flows, section 9.7, as the primal-dual
  * method of 9.8). It starts with the current placement, reduced to the limits. This has minimum cost for its amount of
@@ -42,12 +42,13 @@ final class MinCostBalancer {
     /**
      * @param zoneOf the zone of each node; the nodes are sorted by zone, and each zone has at least one
      * @param placed by partition, then node: whether the node holds the partition
-     * @param free by partition, then node: whether the node does not hold the partition, but a replica there costs
-     *     nothing
+     * @param free by partition, then node: whether a new replica on the node costs nothing, because the node has a
+     *     spare learner of the partition, or is the named replacement of a draining voter
      * @param least by partition, then zone: minimum number of replicas
      * @param most by partition, then zone: maximum number of replicas
      * @param replicas number of replicas of each partition
-     * @param shares the share of each node; their sum is the number of all replicas
+     * @param shares the number of replicas that each node should have, as a fraction; the shares add up to the number
+     *     of all replicas
      */
     MinCostBalancer(
             int[] zoneOf,
@@ -97,7 +98,8 @@ final class MinCostBalancer {
                     WeightedShares.ceiling(shares[node]),
                     load[node],
                     0);
-            // Each node starts at a different partition, so that they do not all give up the same ones.
+            // Each node starts at a different partition, so that the nodes do not all lose replicas of the same
+            // partitions.
             int first = (int) ((long) node * partitions / nodes);
             for (int i = 0; i < partitions; i++) {
                 int partition = (first + i) % partitions;
@@ -131,7 +133,7 @@ final class MinCostBalancer {
         arcs[tail][cursor[tail]++] = arcCount++;
     }
 
-    /** The nodes that should have each partition, by their positions. */
+    /** Solves the flow problem. Returns, for each partition, the positions of the nodes that should hold it. */
     int[][] targets() {
         while (Arrays.stream(surplus).anyMatch(excess -> excess > 0)) {
             int raise = findLevels();
@@ -155,10 +157,11 @@ final class MinCostBalancer {
     }
 
     /**
-     * Computes the levels of all vertices that can be reached from a surplus at no reduced cost.
+     * Computes the level (the breadth-first distance) of each vertex that can be reached from a vertex with a surplus
+     * over arcs of reduced cost 0.
      *
-     * @return 0 if a vertex with a deficit is among them; else how much the potential of the others must rise to reach
-     *     more; {@link #NEVER} if no more can be reached
+     * @return 0 if a vertex with a deficit was reached; otherwise the amount by which the potentials of the unreached
+     *     vertices must rise for the search to reach more of them; {@link #NEVER} if no more can be reached
      */
     private int findLevels() {
         Arrays.fill(level, -1);
@@ -217,7 +220,10 @@ final class MinCostBalancer {
         }
     }
 
-    /** Sends one unit to a vertex with a deficit. Paths are no longer than four vertices for each node. */
+    /**
+     * Sends one unit of flow from {@code vertex} to a vertex with a deficit, and returns false if there is no path. The
+     * recursion is bounded: a path has at most four vertices for each node of the cluster.
+     */
     private boolean sendFrom(int vertex) {
         if (surplus[vertex] < 0) {
             surplus[vertex]++;

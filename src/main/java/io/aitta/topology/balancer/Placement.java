@@ -29,10 +29,10 @@ import java.util.function.ToIntFunction;
  */
 public final class Placement {
     /**
-     * A node that may be used.
+     * A node on which the new table's replicas may be placed.
      *
-     * @param replicas how many it holds already, of all tables
-     * @param primaries how many of these are preferred primaries
+     * @param replicas the number of replicas that the node already holds, of all tables
+     * @param primaries how many of those replicas are preferred primaries
      */
     public record Candidate(NodeId id, String zone, int weight, int replicas, int primaries) {}
 
@@ -96,9 +96,9 @@ public final class Placement {
     }
 
     /**
-     * Places the replicas greedily, so some may be left unplaced. If nodes are equally far behind their quotas, it
-     * chooses the node that shares the fewest partitions with the others. This spreads the work of a lost node over
-     * many nodes.
+     * Computes the initial placement, by partition and then node. It is greedy, so some replicas may be left unplaced.
+     * Among nodes that are equally far behind their quotas, it chooses the node that shares the fewest partitions with
+     * the partition's other nodes. This spreads the work of a lost node over many nodes.
      */
     private boolean[][] firstPlaces(int[] quotas) {
         boolean[][] placed = new boolean[partitions][quotas.length];

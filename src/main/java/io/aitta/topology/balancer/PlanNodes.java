@@ -11,8 +11,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The nodes of a plan, and the number of voters of all tables that each carries. Nodes are identified by their position
- * in the order of their ids.
+ * The nodes as the planner sees them: their state, their free disk space, and the number of voters of all tables on
+ * each. Throughout the planner, a node is identified by its position: its index when the nodes are sorted by id.
  */
 final class PlanNodes {
     private final List<NodeInfo> infos;
@@ -75,7 +75,10 @@ final class PlanNodes {
         return infos.get(node).zone();
     }
 
-    /** Whether a learner can become a voter with its data. Otherwise it is removed, and the voter gets a snapshot. */
+    /**
+     * Whether the cluster version allows a move to promote an existing learner, which keeps its data. If not, the
+     * learner is removed first, and the new voter on the same node needs a snapshot transfer.
+     */
     boolean promotesInPlace() {
         return promotesInPlace;
     }
@@ -94,11 +97,14 @@ final class PlanNodes {
     }
 
     /** Whether an administrator has declared the node lost. Its replicas then count as lost. */
-    boolean isGoneForGood(int node) {
+    boolean isDeclaredLost(int node) {
         return infos.get(node).isDeclaredLost();
     }
 
-    /** Whether the node waits to rejoin with a new data directory. If it is up, it is back with its former one. */
+    /**
+     * Whether the node has lost its data directory, and waits to rejoin with a new one. False if the node is up,
+     * because it has then come back with its former directory.
+     */
     boolean hasLostDisk(int node) {
         return infos.get(node).hasLostDisk() && !up[node];
     }
@@ -107,26 +113,29 @@ final class PlanNodes {
         return infos.get(node).draining();
     }
 
-    /** Whether the node should carry replicas, even if it is temporarily down. */
+    /**
+     * Whether the node is a carrier: a node that should hold replicas, because it has a weight above 0 and is neither
+     * lost nor draining. A carrier may be temporarily down.
+     */
     boolean isCarrier(int node) {
         return weights[node] > 0 && !lost[node] && !isDraining(node);
     }
 
     /** Whether the node can get replicas now. */
-    boolean mayGet(int node) {
+    boolean canAcceptReplicas(int node) {
         return up[node] && isCarrier(node);
     }
 
     /** Whether the node has the disk space for a replica of the partition, after all moves that are planned so far. */
-    boolean hasSpaceFor(ProjectedPartition holding, int node) {
-        boolean fits = holding.learners().contains(node) && promotesInPlace
+    boolean hasSpaceFor(ProjectedPartition projected, int node) {
+        boolean fits = projected.learners().contains(node) && promotesInPlace
                 ? !isDiskFull(node)
-                : budget.fits(holding.id(), id(node));
+                : budget.fits(projected.id(), id(node));
         hasLackedSpace |= !fits;
         return fits;
     }
 
-    /** Whether {@link #hasSpaceFor} has ever been false. */
+    /** Whether {@link #hasSpaceFor} has returned false at any time during this plan. */
     boolean hasLackedSpace() {
         return hasLackedSpace;
     }
@@ -139,7 +148,10 @@ final class PlanNodes {
         budget.reserve(move);
     }
 
-    /** The node that takes over the replicas of a draining node; -1: the planner chooses. */
+    /**
+     * The position of the node that was named to take over the replicas of a draining node; -1 if none was named, so
+     * that the planner chooses.
+     */
     int replacementOf(int node) {
         return infos.get(node).replacedBy().map(positions::get).orElse(-1);
     }

@@ -28,7 +28,7 @@ public final class Planner {
      *
      * @param up nodes that can be reached now; only they get replicas
      * @param lost nodes that were unreachable for too long; their replicas are replaced
-     * @param capacity a node gets only the replicas that fit
+     * @param capacity the free disk space and the partition sizes; a node gets only the replicas that fit on its disk
      */
     public record Conditions(Set<NodeId> up, Set<NodeId> lost, DiskCapacity capacity) {
         /** Conditions with unlimited disk space. */
@@ -38,12 +38,13 @@ public final class Planner {
     }
 
     /**
-     * @param moves by urgency; at most one for each partition, and none for a partition with a move in progress. After
-     *     these moves, another plan may have further ones, because some changes take two steps
-     * @param preferences partitions that should prefer another of their replicas as primary; at most one for each
-     * @param unbalanced tables that are due for balancing and not balanced yet: a move is planned or in progress, or
-     *     waits until a node that is down is back or lost, or until balancing is no longer paused, or for disk space
-     * @param shortages the moves that are missing for lack of disk space, by urgency
+     * @param moves the moves to make, the most urgent first. There is at most one for each partition, and none for a
+     *     partition with a move in progress. Some changes take two steps, so a later plan may have further moves
+     * @param preferences the new preferred primaries; at most one for each partition
+     * @param unbalanced the tables that are due for balancing and not balanced yet, because a move is planned or in
+     *     progress, or because a move waits: for a node that is down to return or be lost, for balancing to be resumed,
+     *     or for disk space
+     * @param shortages the moves that could not be planned for lack of disk space, the most urgent first
      */
     public record Plan(
             List<PlannedMove> moves,
@@ -79,7 +80,8 @@ public final class Planner {
         }
         List<PlannedMove> moves = tables.stream()
                 .flatMap(table -> table.moves().stream())
-                // No other move can begin or end without a majority of _meta.
+                // Among moves with the same cause, those of _meta come first: no move can begin or end without its
+                // majority.
                 .sorted(Comparator.comparing(PlannedMove::cause)
                         .thenComparing(move -> !move.partition().equals(PartitionId.META)))
                 .toList();
@@ -100,7 +102,10 @@ public final class Planner {
                 nodes.hasLackedSpace() ? shortages(topology, conditions, moves) : List.of());
     }
 
-    /** Compares the moves with those of a plan for unlimited disks. */
+    /**
+     * Finds the moves that were left out for lack of disk space, by comparing {@code moves} with a plan for unlimited
+     * disks.
+     */
     private static List<SpaceShortage> shortages(Topology topology, Conditions conditions, List<PlannedMove> moves) {
         var budget = new DiskBudget(conditions.capacity(), topology);
         moves.forEach(budget::reserve);

@@ -17,17 +17,20 @@ import java.util.stream.IntStream;
  * rounded up or down, if the replica placement allows this. The primaries of all tables together decide whose share is
  * rounded up. Every change improves the balance, so the algorithm terminates.
  *
- * <p>Redis's databases 1 to 15 are not balanced. They follow the primary of {@code default}, to which Sentinel sends
- * their clients, unless it is sharded.
+ * <p>The tables of Redis's databases 1 to 15 are not balanced. Their primaries follow the primary of the table
+ * {@code default}, because Sentinel sends the clients of all databases to that node. This does not apply to sharded
+ * tables.
  */
 final class PrimaryBalancer {
     private final List<TablePlan> tables;
     private final PlanNodes nodes;
-    // Preferred primaries of all tables: how many each node has, and how many it should have.
+    // By node, across all tables: the number of preferred primaries that it has, and the number that it should have.
     private final int[] led;
     private final double[] shares;
     private final Map<PartitionId, NodeId> preferred = new TreeMap<>();
-    /** The partition of the table {@code default}; null if it is missing or sharded. */
+    /**
+     * The only partition of the table {@code default} (Redis's database 0); null if that table is missing or sharded.
+     */
     private final ProjectedPartition firstDatabase;
 
     PrimaryBalancer(List<TablePlan> tables, PlanNodes nodes) {
@@ -38,15 +41,15 @@ final class PrimaryBalancer {
         firstDatabase = tables.stream()
                 .filter(table -> table.table().name().equals(NumberedDatabases.FIRST)
                         && !table.table().isSharded())
-                .map(table -> table.holdings().get(0))
+                .map(table -> table.projections().get(0))
                 .findAny()
                 .orElse(null);
     }
 
     List<Preference> preferences() {
         for (TablePlan table : tables) {
-            table.holdings().forEach(holding -> led[holding.voters().get(0)]++);
-            table.holdings().forEach(this::avoidDraining);
+            table.projections().forEach(projected -> led[projected.voters().get(0)]++);
+            table.projections().forEach(this::avoidDraining);
         }
         if (tables.stream().anyMatch(TablePlan::isBalanced)) {
             tables.forEach(this::addShares);
@@ -56,7 +59,7 @@ final class PrimaryBalancer {
         }
         tables.stream()
                 .filter(this::follows)
-                .forEach(table -> follow(table.holdings().get(0)));
+                .forEach(table -> follow(table.projections().get(0)));
         return preferred.entrySet().stream()
                 .map(entry -> new Preference(entry.getKey(), entry.getValue()))
                 .toList();
@@ -70,7 +73,8 @@ final class PrimaryBalancer {
 
     private void follow(ProjectedPartition database) {
         int wanted = firstDatabase.voters().get(0);
-        // While the preferred node is down, the databases may have elected different nodes.
+        // While the preferred node is down, the databases may have elected different primaries. Follow the actual
+        // primary of database 0 then.
         int node = nodes.isUp(wanted)
                 ? wanted
                 : firstDatabase
@@ -88,31 +92,31 @@ final class PrimaryBalancer {
         }
     }
 
-    private void avoidDraining(ProjectedPartition holding) {
-        int first = nodes.position(holding.info().preferredPrimary());
+    private void avoidDraining(ProjectedPartition projected) {
+        int first = nodes.position(projected.info().preferredPrimary());
         if (!nodes.isDraining(first) || nodes.isLost(first)) {
             return;
         }
-        holding.info().voters().stream()
+        projected.info().voters().stream()
                 .map(nodes::position)
-                .filter(holding.voters()::contains)
-                .filter(node -> nodes.isUp(node) && !nodes.isDraining(node) && !holding.isLeaving(node))
-                .filter(holding::mayBePreferred)
+                .filter(projected.voters()::contains)
+                .filter(node -> nodes.isUp(node) && !nodes.isDraining(node) && !projected.isLeaving(node))
+                .filter(projected::mayBePreferred)
                 .min(Comparator.comparingDouble(node -> (led[node] + 1.0) / nodes.weight(node)))
-                .ifPresent(node -> prefer(holding, node));
+                .ifPresent(node -> prefer(projected, node));
     }
 
-    private void prefer(ProjectedPartition holding, int node) {
-        preferred.put(holding.id(), nodes.id(node));
-        led[holding.voters().get(0)]--;
+    private void prefer(ProjectedPartition projected, int node) {
+        preferred.put(projected.id(), nodes.id(node));
+        led[projected.voters().get(0)]--;
         led[node]++;
-        holding.voters().remove((Integer) node);
-        holding.voters().add(0, node);
+        projected.voters().remove((Integer) node);
+        projected.voters().add(0, node);
     }
 
     private void evenOut(TablePlan table) {
-        List<ProjectedPartition> movable = table.holdings().stream()
-                .filter(holding -> places(holding).length > 0)
+        List<ProjectedPartition> movable = table.projections().stream()
+                .filter(projected -> places(projected).length > 0)
                 .toList();
         int[][] places = movable.stream().map(this::places).toArray(int[][]::new);
         boolean[] open = new boolean[places.length];
@@ -135,14 +139,14 @@ final class PrimaryBalancer {
     }
 
     /**
-     * The carriers that can be primary: the current preferred primary, and voters that are up, as far as the table's
-     * zones allow. Empty if there are none.
+     * The nodes that can be the partition's preferred primary: the voters that are on carriers, are up (or are already
+     * preferred), and rank best by the table's zones. Empty if there are none.
      */
-    private int[] places(ProjectedPartition holding) {
-        int first = holding.voters().get(0);
-        return holding.voters().stream()
+    private int[] places(ProjectedPartition projected) {
+        int first = projected.voters().get(0);
+        return projected.voters().stream()
                 .filter(node -> nodes.isCarrier(node) && (node == first || nodes.isUp(node)))
-                .filter(holding::mayBePreferred)
+                .filter(projected::mayBePreferred)
                 .mapToInt(Integer::intValue)
                 .toArray();
     }
@@ -150,10 +154,10 @@ final class PrimaryBalancer {
     private void addShares(TablePlan table) {
         if (table.table().isMeta() || follows(table)) {
             // This primary is not balanced, so add it to the share of its current node.
-            shares[table.holdings().get(0).voters().get(0)]++;
+            shares[table.projections().get(0).voters().get(0)]++;
             return;
         }
-        double[] own = ownShares(table.holdings().stream().map(this::places).toArray(int[][]::new));
+        double[] own = ownShares(table.projections().stream().map(this::places).toArray(int[][]::new));
         Arrays.setAll(shares, node -> shares[node] + own[node]);
     }
 

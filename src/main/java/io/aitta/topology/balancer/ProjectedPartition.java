@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
  *
  * @param move the move of this partition that is in progress; null if there is none
  * @param wanted desired number of voters, at least 1
- * @param voters in order of preference; this order may be changed
+ * @param voters the positions of the voters' nodes, in order of preference. {@link PrimaryBalancer} reorders this list
  */
 record ProjectedPartition(
         TableInfo table,
@@ -27,22 +27,25 @@ record ProjectedPartition(
         List<Integer> voters,
         List<Integer> learners) {
     static ProjectedPartition of(TableInfo table, PartitionInfo info, Move move, PlanNodes nodes) {
-        var holding = new ProjectedPartition(
+        var projected = new ProjectedPartition(
                 table, info, move, table.replicasWantedOf(info), nodes, new ArrayList<>(), new ArrayList<>());
         PartitionInfo after = move == null ? info : move.ended(info, !move.cancelling());
         for (ReplicaInfo replica : after.replicas()) {
-            var alike = replica.role() == ReplicaInfo.Role.VOTER ? holding.voters : holding.learners;
+            var alike = replica.role() == ReplicaInfo.Role.VOTER ? projected.voters : projected.learners;
             alike.add(nodes.position(replica.node()));
         }
-        holding.voters.sort(Comparator.comparingInt(holding.electionRank()));
-        return holding;
+        projected.voters.sort(Comparator.comparingInt(projected.electionRank()));
+        return projected;
     }
 
     private ToIntFunction<Integer> electionRank() {
         return table.electionRank(voters, nodes::zoneName);
     }
 
-    /** Whether the table's zones prefer no other voter to this one as primary. */
+    /**
+     * Whether this voter may be the preferred primary: no other voter ranks better by the table's zones
+     * ({@link TableInfo#electionRank}).
+     */
     boolean mayBePreferred(int voter) {
         ToIntFunction<Integer> rank = electionRank();
         return voters.stream().noneMatch(other -> rank.applyAsInt(other) < rank.applyAsInt(voter));
@@ -52,7 +55,7 @@ record ProjectedPartition(
         return table.isVoterZone(nodes.zoneName(node));
     }
 
-    /** The {@link TableInfo#learnerGroupOf} the node's zone. */
+    /** The zone or region under which a learner on this node is counted: see {@link TableInfo#learnerGroupOf}. */
     String learnerGroupOf(int node) {
         return table.learnerGroupOf(nodes.zoneName(node));
     }
@@ -63,8 +66,12 @@ record ProjectedPartition(
                 .count();
     }
 
-    /** Whether the partition has more learners than the table wants in the zone or region of this one. */
-    boolean isNeedless(int learner) {
+    /**
+     * Whether this learner is surplus: the partition has more learners in the learner's zone or region than the table
+     * wants. If an administrator has placed the partition's learners by hand, only those on draining or lost nodes can
+     * be surplus.
+     */
+    boolean isSurplus(int learner) {
         if (info.keepsLearners() && !nodes.isDraining(learner) && !nodes.isLost(learner)) {
             return false;
         }
@@ -73,7 +80,7 @@ record ProjectedPartition(
 
     /** Whether the node has a learner that can become a voter, and that the table does not need as a learner. */
     boolean hasSpareLearnerOn(int node) {
-        return nodes.promotesInPlace() && learners.contains(node) && isNeedless(node);
+        return nodes.promotesInPlace() && learners.contains(node) && isSurplus(node);
     }
 
     PartitionId id() {
@@ -84,7 +91,7 @@ record ProjectedPartition(
         return move != null;
     }
 
-    /** Whether the node's replica is being removed. */
+    /** Whether the move in progress removes or demotes the replica on this node. */
     boolean isLeaving(int node) {
         return isMoving()
                 && !move.cancelling()
@@ -100,7 +107,7 @@ record ProjectedPartition(
         return 2 * upWithout(-1) > voters.size();
     }
 
-    /** Whether the other voters still have a majority that is up. */
+    /** Whether this voter can be removed: a majority of the remaining voters is up. */
     boolean canSpare(int voter) {
         return 2 * upWithout(voter) > voters.size() - 1;
     }
@@ -113,7 +120,10 @@ record ProjectedPartition(
         return up;
     }
 
-    /** The number of nodes that can keep the partition, whether they are up or down now. */
+    /**
+     * The number of nodes that could hold a replica of the partition in the long run, whether they are up or down now.
+     * These are the nodes that are neither lost nor draining, and have either a weight above 0 or a replica already.
+     */
     int staying() {
         return (int) IntStream.range(0, nodes.count())
                 .filter(node -> !nodes.isLost(node) && !nodes.isDraining(node))

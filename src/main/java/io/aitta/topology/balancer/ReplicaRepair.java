@@ -17,15 +17,16 @@ import java.util.function.IntPredicate;
 
 /**
  * Plans the moves that a partition needs even if its table is not being balanced: it replaces lost replicas, adds
- * missing ones, moves those on draining nodes, removes surplus ones, and brings voters into their zones.
- * It plans one move at a time, the most urgent
- * one. If a majority of the partition is down, nothing can be done.
+ * missing replicas, moves replicas off draining nodes, removes surplus replicas, and brings voters into the voter
+ * zones. It plans only the most urgent move of each partition. If a majority of the partition's voters is down, nothing
+ * can be done.
  *
- * <p>A voter goes outside the table's voter zones only if no node in them can take it, and returns when one can.
+ * <p>A voter is placed outside the table's voter zones only if no node in these zones can take it, and is moved back as
+ * soon as such a node can.
  *
- * <p>A learner that the table wants becomes a voter only if there is no other node. Before cluster version 2, it is removed
- * first. Voters have priority over learners in everything, because otherwise the learner would be added again
- * immediately.
+ * <p>A learner that the table wants is promoted to a voter only if there is no other node for the voter. Before cluster
+ * version 2, such a learner is removed first instead of being promoted in place. Voters always have priority over
+ * learners, because otherwise the removed learner would be added again immediately.
  *
  * <p>{@code _meta} should have an odd number of voters, because an even number raises the quorum without adding fault
  * tolerance. So voters are added in pairs if there are nodes for both, and one is removed if their number is even,
@@ -34,46 +35,47 @@ import java.util.function.IntPredicate;
  */
 record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
     /**
-     * @param holding a partition without a move in progress
-     * @param target nodes that should have its voters when the table is balanced; used if there is a choice; may be
-     *     empty
+     * @param projected a partition without a move in progress
+     * @param target the nodes that should have the partition's voters when the table is balanced. They are preferred if
+     *     there is a choice. Empty if the table is not being balanced
      */
-    Optional<PlannedMove> moveFor(ProjectedPartition holding, List<Integer> target) {
-        if (!holding.hasMajority()) {
+    Optional<PlannedMove> moveFor(ProjectedPartition projected, List<Integer> target) {
+        if (!projected.hasMajority()) {
             return Optional.empty();
         }
-        Optional<PlannedMove> ofVoters = repair(holding, target)
-                .or(() -> fill(holding, target))
-                .or(() -> drain(holding, target))
-                .or(() -> trim(holding, target))
-                .or(() -> relocate(holding, target));
+        Optional<PlannedMove> ofVoters = repair(projected, target)
+                .or(() -> fill(projected, target))
+                .or(() -> drain(projected, target))
+                .or(() -> trim(projected, target))
+                .or(() -> relocate(projected, target));
         if (ofVoters.isPresent()
-                || table.learners().isEmpty() && holding.learners().isEmpty()) {
+                || table.learners().isEmpty() && projected.learners().isEmpty()) {
             return ofVoters;
         }
-        return repairLearners(holding, target)
-                .or(() -> fillLearners(holding, target))
-                .or(() -> drainLearners(holding, target))
-                .or(() -> trimLearners(holding));
+        return repairLearners(projected, target)
+                .or(() -> fillLearners(projected, target))
+                .or(() -> drainLearners(projected, target))
+                .or(() -> trimLearners(projected));
     }
 
     /**
-     * Spares a move of a voter the copying of data where it can: a learner on the target is promoted, and the former voter
-     * stays as a learner if the table lacks one there.
+     * Rewrites a voter move to avoid copying data where possible. If the target node has a learner, the learner is
+     * promoted. If the table lacks a learner in the source node's zone or region, the former voter stays as that
+     * learner.
      */
-    PlannedMove inPlace(ProjectedPartition holding, PlannedMove move) {
+    PlannedMove inPlace(ProjectedPartition projected, PlannedMove move) {
         if (!nodes.promotesInPlace() || move.to().isEmpty() || move.role() != Role.VOTER) {
             return move;
         }
         int to = nodes.position(move.to().get());
-        boolean promotes = holding.learners().contains(to);
+        boolean promotes = projected.learners().contains(to);
         boolean demotes = move.from()
                 .map(nodes::position)
-                .filter(from -> nodes.mayGet(from) && !holding.info().keepsLearners())
+                .filter(from -> nodes.canAcceptReplicas(from) && !projected.info().keepsLearners())
                 .filter(from -> {
-                    String group = holding.learnerGroupOf(from);
-                    int leaving = promotes && holding.learnerGroupOf(to).equals(group) ? 1 : 0;
-                    return holding.learnersIn(group) - leaving < table.learnersWantedIn(nodes.zoneName(from));
+                    String group = projected.learnerGroupOf(from);
+                    int leaving = promotes && projected.learnerGroupOf(to).equals(group) ? 1 : 0;
+                    return projected.learnersIn(group) - leaving < table.learnersWantedIn(nodes.zoneName(from));
                 })
                 .isPresent();
         return move.inPlace(promotes, demotes);
@@ -81,175 +83,182 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
 
     // ---- voters ---------------------------------------------------------------------------------------------------
 
-    private Optional<PlannedMove> repair(ProjectedPartition holding, List<Integer> target) {
-        for (int voter : holding.voters()) {
+    private Optional<PlannedMove> repair(ProjectedPartition projected, List<Integer> target) {
+        for (int voter : projected.voters()) {
             if (!nodes.isLost(voter)) {
                 continue;
             }
-            // A node with a new disk rejoins only when its former replicas are gone, so they wait for no replacement.
-            boolean needless = holding.voters().size() > holding.wanted() || nodes.hasLostDisk(voter);
+            // A node with a new disk can rejoin only when its former replicas are gone, so remove them without waiting
+            // for a replacement.
+            boolean isRemovable = projected.voters().size() > projected.wanted() || nodes.hasLostDisk(voter);
             Optional<PlannedMove> replaced =
-                    needless ? Optional.empty() : replaced(holding, target, voter, MOVE_CAUSE_REPAIR);
+                    isRemovable ? Optional.empty() : replaced(projected, target, voter, MOVE_CAUSE_REPAIR);
             if (replaced.isPresent()) {
                 return replaced;
             }
-            // If the node may come back, it keeps its replica.
-            if ((needless || nodes.isGoneForGood(voter)) && holding.canSpare(voter)) {
-                return Optional.of(remove(holding, voter, MOVE_CAUSE_REPAIR));
+            // There is no replacement. If the node may still come back, it keeps its replica.
+            if ((isRemovable || nodes.isDeclaredLost(voter)) && projected.canSpare(voter)) {
+                return Optional.of(remove(projected, voter, MOVE_CAUSE_REPAIR));
             }
         }
         return Optional.empty();
     }
 
-    private Optional<PlannedMove> fill(ProjectedPartition holding, List<Integer> target) {
-        if (holding.voters().size() >= votersToReach(holding)) {
+    private Optional<PlannedMove> fill(ProjectedPartition projected, List<Integer> target) {
+        if (projected.voters().size() >= votersToReach(projected)) {
             return Optional.empty();
         }
-        int to = nodeForVoter(holding, target, -1);
+        int to = nodeForVoter(projected, target, -1);
         return to >= 0
-                ? Optional.of(PlannedMove.add(holding.id(), nodes.id(to), Role.VOTER, MOVE_CAUSE_FILL))
-                : evictLearner(holding, MOVE_CAUSE_FILL);
+                ? Optional.of(PlannedMove.add(projected.id(), nodes.id(to), Role.VOTER, MOVE_CAUSE_FILL))
+                : evictLearner(projected, MOVE_CAUSE_FILL);
     }
 
-    private int votersToReach(ProjectedPartition holding) {
+    private int votersToReach(ProjectedPartition projected) {
         if (!table.isMeta()) {
-            return holding.wanted();
+            return projected.wanted();
         }
-        int have = holding.voters().size();
+        int have = projected.voters().size();
         for (int node = 0; node < nodes.count(); node++) {
-            have += canGet(holding, node) || nodes.mayGet(node) && isPromotable(holding, node) ? 1 : 0;
+            have += canGet(projected, node) || nodes.canAcceptReplicas(node) && isPromotable(projected, node) ? 1 : 0;
         }
-        return odd(Math.min(holding.wanted(), have));
+        return odd(Math.min(projected.wanted(), have));
     }
 
-    private Optional<PlannedMove> drain(ProjectedPartition holding, List<Integer> target) {
-        if (holding.voters().size() > holding.wanted()) {
+    private Optional<PlannedMove> drain(ProjectedPartition projected, List<Integer> target) {
+        if (projected.voters().size() > projected.wanted()) {
             return Optional.empty();
         }
-        for (int voter : holding.voters()) {
+        for (int voter : projected.voters()) {
             if (!nodes.isDraining(voter) || nodes.isLost(voter)) {
                 continue;
             }
-            Optional<PlannedMove> replaced = replaced(holding, target, voter, MOVE_CAUSE_DRAIN);
+            Optional<PlannedMove> replaced = replaced(projected, target, voter, MOVE_CAUSE_DRAIN);
             if (replaced.isPresent()) {
                 return replaced;
             }
-            int enough = table.isMeta() ? enoughOfMeta(holding) : Integer.MAX_VALUE;
-            if (enough > 0 && holding.voters().size() > enough && holding.canSpare(voter)) {
+            int enough = table.isMeta() ? metaVoterTarget(projected) : Integer.MAX_VALUE;
+            if (enough > 0 && projected.voters().size() > enough && projected.canSpare(voter)) {
                 // Never remove a live replica while another one is lost.
-                return holding.voters().stream()
+                return projected.voters().stream()
                         .filter(nodes::isLost)
                         .findFirst()
-                        .map(lost -> remove(holding, lost, MOVE_CAUSE_REPAIR))
-                        .or(() -> Optional.of(remove(holding, voter, MOVE_CAUSE_DRAIN)));
+                        .map(lost -> remove(projected, lost, MOVE_CAUSE_REPAIR))
+                        .or(() -> Optional.of(remove(projected, voter, MOVE_CAUSE_DRAIN)));
             }
         }
         return Optional.empty();
     }
 
     private Optional<PlannedMove> replaced(
-            ProjectedPartition holding, List<Integer> target, int from, MoveCause cause) {
-        int to = nodeForVoter(holding, target, from);
+            ProjectedPartition projected, List<Integer> target, int from, MoveCause cause) {
+        int to = nodeForVoter(projected, target, from);
         return to >= 0
-                ? Optional.of(PlannedMove.replace(holding.id(), nodes.id(from), nodes.id(to), cause))
-                : evictLearner(holding, cause);
+                ? Optional.of(PlannedMove.replace(projected.id(), nodes.id(from), nodes.id(to), cause))
+                : evictLearner(projected, cause);
     }
 
-    /** Replaces a voter outside the voter zones. The preferred primary goes last, when a majority is there already. */
-    private Optional<PlannedMove> relocate(ProjectedPartition holding, List<Integer> target) {
-        return holding.voters().stream()
-                .filter(voter -> !holding.isInVoterZones(voter))
+    /**
+     * Moves a voter from outside the voter zones into them. The least preferred voter moves first, so that the
+     * preferred primary moves last, when a majority is in the voter zones already.
+     */
+    private Optional<PlannedMove> relocate(ProjectedPartition projected, List<Integer> target) {
+        return projected.voters().stream()
+                .filter(voter -> !projected.isInVoterZones(voter))
                 // As for balancing, a move could do harm while another voter is down.
-                .filter(voter -> holding.voters().stream().allMatch(other -> other.equals(voter) || nodes.isUp(other)))
+                .filter(voter -> projected.voters().stream().allMatch(other -> other.equals(voter) || nodes.isUp(other)))
                 .reduce((earlier, later) -> later)
                 .flatMap(from -> {
-                    int to = nodeForVoter(holding, target, from, holding::isInVoterZones);
+                    int to = nodeForVoter(projected, target, from, projected::isInVoterZones);
                     return to < 0
                             ? Optional.empty()
                             : Optional.of(
-                                    PlannedMove.replace(holding.id(), nodes.id(from), nodes.id(to), MOVE_CAUSE_ZONE));
+                                    PlannedMove.replace(projected.id(), nodes.id(from), nodes.id(to), MOVE_CAUSE_ZONE));
                 });
     }
 
-    private int nodeForVoter(ProjectedPartition holding, List<Integer> target, int leaving) {
-        int inZones = nodeForVoter(holding, target, leaving, holding::isInVoterZones);
+    private int nodeForVoter(ProjectedPartition projected, List<Integer> target, int leaving) {
+        int inZones = nodeForVoter(projected, target, leaving, projected::isInVoterZones);
         return inZones >= 0 || table.voterZones().isEmpty()
                 ? inZones
-                : nodeForVoter(holding, target, leaving, any -> true);
+                : nodeForVoter(projected, target, leaving, any -> true);
     }
 
-    private int nodeForVoter(ProjectedPartition holding, List<Integer> target, int leaving, IntPredicate allowed) {
+    private int nodeForVoter(ProjectedPartition projected, List<Integer> target, int leaving, IntPredicate allowed) {
         int free = freeNode(
-                holding,
+                projected,
                 target,
                 leaving,
-                node -> allowed.test(node) && (!holding.isHeldBy(node) || holding.hasSpareLearnerOn(node)));
+                node -> allowed.test(node) && (!projected.isHeldBy(node) || projected.hasSpareLearnerOn(node)));
         return free >= 0
                 ? free
-                : load.bestFor(holding, leaving, node -> allowed.test(node) && isPromotable(holding, node));
+                : load.bestFor(projected, leaving, node -> allowed.test(node) && isPromotable(projected, node));
     }
 
-    private boolean isPromotable(ProjectedPartition holding, int node) {
-        return nodes.promotesInPlace() && holding.learners().contains(node) && !nodes.isDiskFull(node);
+    private boolean isPromotable(ProjectedPartition projected, int node) {
+        return nodes.promotesInPlace() && projected.learners().contains(node) && !nodes.isDiskFull(node);
     }
 
-    /** The best of the free nodes: one of the target placement, or the replacement of a draining node, or else any. */
-    private int freeNode(ProjectedPartition holding, List<Integer> target, int leaving, IntPredicate isFree) {
+    /**
+     * Chooses the node for a new voter among those that satisfy {@code isFree}; -1 if there is none. Nodes of the
+     * {@code target} placement are preferred, and then the named replacement of the draining node {@code leaving}.
+     */
+    private int freeNode(ProjectedPartition projected, List<Integer> target, int leaving, IntPredicate isFree) {
         int named = leaving < 0 ? -1 : nodes.replacementOf(leaving);
         int replacement = named >= 0 && isFree.test(named) ? named : -1;
-        int best = load.bestFor(holding, leaving, isFree.and(target::contains));
+        int best = load.bestFor(projected, leaving, isFree.and(target::contains));
         if (best >= 0) {
-            boolean both = target.contains(replacement) && canGet(holding, replacement);
+            boolean both = target.contains(replacement) && canGet(projected, replacement);
             return both ? replacement : best;
         }
-        best = load.bestFor(holding, leaving, isFree);
+        best = load.bestFor(projected, leaving, isFree);
         boolean asGood = replacement >= 0
-                && canGet(holding, replacement)
-                && holding.votersIn(nodes.zoneOf(replacement), leaving)
-                        <= holding.votersIn(nodes.zoneOf(best), leaving);
+                && canGet(projected, replacement)
+                && projected.votersIn(nodes.zoneOf(replacement), leaving)
+                        <= projected.votersIn(nodes.zoneOf(best), leaving);
         return asGood ? replacement : best;
     }
 
-    private boolean canGet(ProjectedPartition holding, int node) {
-        return nodes.mayGet(node) && !holding.isHeldBy(node) && nodes.hasSpaceFor(holding, node);
+    private boolean canGet(ProjectedPartition projected, int node) {
+        return nodes.canAcceptReplicas(node) && !projected.isHeldBy(node) && nodes.hasSpaceFor(projected, node);
     }
 
-    private Optional<PlannedMove> evictLearner(ProjectedPartition holding, MoveCause cause) {
-        return holding.learners().stream()
-                .filter(node -> nodes.mayGet(node) && !nodes.isDiskFull(node))
+    private Optional<PlannedMove> evictLearner(ProjectedPartition projected, MoveCause cause) {
+        return projected.learners().stream()
+                .filter(node -> nodes.canAcceptReplicas(node) && !nodes.isDiskFull(node))
                 .findFirst()
-                .map(learner -> remove(holding, learner, cause));
+                .map(learner -> remove(projected, learner, cause));
     }
 
-    private Optional<PlannedMove> trim(ProjectedPartition holding, List<Integer> target) {
-        int voters = holding.voters().size();
-        boolean isManual = holding.info().replicasWanted() == voters
-                && holding.voters().stream().noneMatch(nodes::isLost);
-        boolean needlessOfMeta = table.isMeta() && voters % 2 == 0 && voters > 2 && !isManual;
-        if (voters <= holding.wanted() && !needlessOfMeta) {
+    private Optional<PlannedMove> trim(ProjectedPartition projected, List<Integer> target) {
+        int voters = projected.voters().size();
+        boolean isManual = projected.info().replicasWanted() == voters
+                && projected.voters().stream().noneMatch(nodes::isLost);
+        boolean hasEvenMetaVoters = table.isMeta() && voters % 2 == 0 && voters > 2 && !isManual;
+        if (voters <= projected.wanted() && !hasEvenMetaVoters) {
             return Optional.empty();
         }
         // On a tie, remove the least preferred voter.
         Comparator<Integer> byUse = Comparator.<Integer, Boolean>comparing(node -> !nodes.isLost(node))
                 .thenComparing(node -> !nodes.isDraining(node))
-                .thenComparing(holding::isInVoterZones)
+                .thenComparing(projected::isInVoterZones)
                 .thenComparing(node -> nodes.weight(node) > 0)
                 .thenComparing(node -> target.isEmpty() || target.contains(node))
-                .thenComparing(node -> -holding.votersIn(nodes.zoneOf(node), -1))
-                .thenComparing((one, other) -> load.compareFilled(other, one, 0))
-                .thenComparing(node -> -holding.voters().indexOf(node));
-        return holding.voters().stream()
-                .filter(holding::canSpare)
+                .thenComparing(node -> -projected.votersIn(nodes.zoneOf(node), -1))
+                .thenComparing((one, other) -> load.compareLoad(other, one, 0))
+                .thenComparing(node -> -projected.voters().indexOf(node));
+        return projected.voters().stream()
+                .filter(projected::canSpare)
                 .min(byUse)
-                .map(voter -> remove(holding, voter, MOVE_CAUSE_EXCESS));
+                .map(voter -> remove(projected, voter, MOVE_CAUSE_EXCESS));
     }
 
     /**
-     * How many voters {@code _meta} should have: fewer than wanted if too few nodes can keep it, and always an odd
-     * number. 0 or less: no node can keep it.
+     * The number of voters that {@code _meta} should have: fewer than wanted if too few nodes can hold it, and always
+     * an odd number. Negative if no node can hold it.
      */
-    static int enoughOfMeta(ProjectedPartition holding) {
-        return odd(Math.min(holding.wanted(), holding.staying()));
+    static int metaVoterTarget(ProjectedPartition projected) {
+        return odd(Math.min(projected.wanted(), projected.staying()));
     }
 
     private static int odd(int count) {
@@ -258,76 +267,79 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
 
     // ---- learners -------------------------------------------------------------------------------------------------
 
-    private Optional<PlannedMove> repairLearners(ProjectedPartition holding, List<Integer> target) {
-        for (int learner : holding.learners()) {
+    private Optional<PlannedMove> repairLearners(ProjectedPartition projected, List<Integer> target) {
+        for (int learner : projected.learners()) {
             if (!nodes.isLost(learner)) {
                 continue;
             }
-            boolean needless = holding.isNeedless(learner) || nodes.hasLostDisk(learner);
+            boolean isRemovable = projected.isSurplus(learner) || nodes.hasLostDisk(learner);
             Optional<Integer> to =
-                    needless ? Optional.empty() : nodeForLearner(holding, target, holding.learnerGroupOf(learner));
+                    isRemovable ? Optional.empty() : nodeForLearner(projected, target, projected.learnerGroupOf(learner));
             if (to.isPresent()) {
-                return Optional.of(replaceLearner(holding, learner, to.get(), MOVE_CAUSE_REPAIR));
+                return Optional.of(replaceLearner(projected, learner, to.get(), MOVE_CAUSE_REPAIR));
             }
-            if (needless || nodes.isGoneForGood(learner)) {
-                return Optional.of(remove(holding, learner, MOVE_CAUSE_REPAIR));
+            if (isRemovable || nodes.isDeclaredLost(learner)) {
+                return Optional.of(remove(projected, learner, MOVE_CAUSE_REPAIR));
             }
         }
         return Optional.empty();
     }
 
-    private Optional<PlannedMove> fillLearners(ProjectedPartition holding, List<Integer> target) {
-        if (holding.info().keepsLearners()) {
+    private Optional<PlannedMove> fillLearners(ProjectedPartition projected, List<Integer> target) {
+        if (projected.info().keepsLearners()) {
             return Optional.empty();
         }
         return table.learners().entrySet().stream()
-                .filter(wanted -> holding.learnersIn(wanted.getKey()) < wanted.getValue())
-                .flatMap(wanted -> nodeForLearner(holding, target, wanted.getKey()).stream())
+                .filter(wanted -> projected.learnersIn(wanted.getKey()) < wanted.getValue())
+                .flatMap(wanted -> nodeForLearner(projected, target, wanted.getKey()).stream())
                 .findFirst()
-                .map(to -> PlannedMove.add(holding.id(), nodes.id(to), Role.LEARNER, MOVE_CAUSE_FILL));
+                .map(to -> PlannedMove.add(projected.id(), nodes.id(to), Role.LEARNER, MOVE_CAUSE_FILL));
     }
 
-    private Optional<PlannedMove> drainLearners(ProjectedPartition holding, List<Integer> target) {
-        return holding.learners().stream()
-                .filter(learner -> nodes.isDraining(learner) && !holding.isNeedless(learner))
-                .flatMap(learner -> nodeForLearner(holding, target, holding.learnerGroupOf(learner)).stream()
-                        .map(to -> replaceLearner(holding, learner, to, MOVE_CAUSE_DRAIN)))
+    private Optional<PlannedMove> drainLearners(ProjectedPartition projected, List<Integer> target) {
+        return projected.learners().stream()
+                .filter(learner -> nodes.isDraining(learner) && !projected.isSurplus(learner))
+                .flatMap(learner -> nodeForLearner(projected, target, projected.learnerGroupOf(learner)).stream()
+                        .map(to -> replaceLearner(projected, learner, to, MOVE_CAUSE_DRAIN)))
                 .findFirst();
     }
 
-    private Optional<PlannedMove> trimLearners(ProjectedPartition holding) {
-        return holding.learners().stream()
-                .filter(learner -> holding.isNeedless(learner) && !awaitsPromotion(holding, learner))
+    private Optional<PlannedMove> trimLearners(ProjectedPartition projected) {
+        return projected.learners().stream()
+                .filter(learner -> projected.isSurplus(learner) && !awaitsPromotion(projected, learner))
                 .min(Comparator.<Integer, Boolean>comparing(node -> !nodes.isDraining(node))
                         .thenComparing(node -> nodes.weight(node) > 0)
-                        .thenComparing((one, other) -> load.compareFilled(other, one, 0)))
-                .map(learner -> remove(holding, learner, MOVE_CAUSE_EXCESS));
+                        .thenComparing((one, other) -> load.compareLoad(other, one, 0)))
+                .map(learner -> remove(projected, learner, MOVE_CAUSE_EXCESS));
     }
 
     /** The best node in a zone or region for a learner. Excludes nodes that get a voter in the target placement. */
-    Optional<Integer> nodeForLearner(ProjectedPartition holding, List<Integer> target, String group) {
+    Optional<Integer> nodeForLearner(ProjectedPartition projected, List<Integer> target, String group) {
         int best = load.bestFor(
-                holding,
+                projected,
                 -1,
-                node -> !holding.isHeldBy(node)
-                        && holding.learnerGroupOf(node).equals(group)
+                node -> !projected.isHeldBy(node)
+                        && projected.learnerGroupOf(node).equals(group)
                         && !target.contains(node));
         return best < 0 ? Optional.empty() : Optional.of(best);
     }
 
-    PlannedMove replaceLearner(ProjectedPartition holding, int from, int to, MoveCause cause) {
+    PlannedMove replaceLearner(ProjectedPartition projected, int from, int to, MoveCause cause) {
         return new PlannedMove(
-                holding.id(), Optional.of(nodes.id(to)), Optional.of(nodes.id(from)), Role.LEARNER, cause);
+                projected.id(), Optional.of(nodes.id(to)), Optional.of(nodes.id(from)), Role.LEARNER, cause);
     }
 
-    /** Whether the learner will replace a voter outside the voter zones, as soon as the nodes are up. */
-    private boolean awaitsPromotion(ProjectedPartition holding, int learner) {
+    /**
+     * Whether a surplus learner should be kept, because it will replace a voter outside the voter zones as soon as the
+     * voters' nodes are up.
+     */
+    private boolean awaitsPromotion(ProjectedPartition projected, int learner) {
         return nodes.isCarrier(learner)
-                && holding.isInVoterZones(learner)
-                && !holding.voters().stream().allMatch(holding::isInVoterZones);
+                && projected.isInVoterZones(learner)
+                && !projected.voters().stream().allMatch(projected::isInVoterZones);
     }
 
-    private PlannedMove remove(ProjectedPartition holding, int from, MoveCause cause) {
-        return PlannedMove.remove(holding.id(), nodes.id(from), cause);
+    private PlannedMove remove(ProjectedPartition projected, int from, MoveCause cause) {
+        return PlannedMove.remove(projected.id(), nodes.id(from), cause);
     }
 }

@@ -9,14 +9,14 @@ import java.util.Locale;
  * Moves that are not planned for lack of disk space.
  *
  * @param node the node that would get the replicas if it had the space
- * @param bytes their total size
+ * @param bytes the total size of these replicas
  */
 public record SpaceShortage(MoveCause cause, NodeId node, int replicas, long bytes) {
     SpaceShortage plus(SpaceShortage other) {
         return new SpaceShortage(cause, node, replicas + other.replicas, bytes + other.bytes);
     }
 
-    /** A sentence for operators. */
+    /** A message for operators: which node lacks how much space, and what to do. */
     public String message() {
         return String.format(
                 Locale.ROOT,

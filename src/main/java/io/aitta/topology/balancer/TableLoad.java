@@ -3,21 +3,24 @@ package io.aitta.topology.balancer;
 import io.aitta.topology.PlannedMove;
 import java.util.function.IntPredicate;
 
-/** The number of a table's replicas on each node after all planned moves, and the best node for another one. */
+/**
+ * Counts a table's replicas on each node as they will be after the moves planned so far, and chooses the best node for
+ * an additional replica.
+ */
 final class TableLoad {
     private final PlanNodes nodes;
     private final int[] replicas;
 
-    TableLoad(PlanNodes nodes, Iterable<ProjectedPartition> holdings) {
+    TableLoad(PlanNodes nodes, Iterable<ProjectedPartition> projections) {
         this.nodes = nodes;
         replicas = new int[nodes.count()];
-        for (ProjectedPartition holding : holdings) {
-            holding.voters().forEach(node -> replicas[node]++);
-            holding.learners().forEach(node -> replicas[node]++);
+        for (ProjectedPartition projected : projections) {
+            projected.voters().forEach(node -> replicas[node]++);
+            projected.learners().forEach(node -> replicas[node]++);
         }
     }
 
-    /** Also reserves the disk space for the move. */
+    /** Updates the counts for a newly planned move, and reserves the disk space for it. */
     void apply(PlannedMove move) {
         nodes.reserveSpace(move);
         move.to().filter(id -> !move.promotes()).ifPresent(id -> replicas[nodes.position(id)]++);
@@ -25,27 +28,28 @@ final class TableLoad {
     }
 
     /**
-     * Chooses the node for another voter of the partition: the one in the zone with the fewest voters of the partition.
-     * Among these, one with a learner, which has the data already. Then the one with the fewest replicas of the table in
-     * relation to its weight, and then of all tables.
+     * Chooses the node for a new replica of the partition. The criteria are, in this order: the zone with the fewest
+     * voters of the partition; a node with a learner, which has the data already; the fewest replicas of this table
+     * relative to the node's weight; the fewest voters of all tables relative to its weight.
      *
-     * @param leaving a voter that does not count; -1: all count
+     * @param leaving the position of the voter that is being replaced, which is not counted in its zone; -1 if there is
+     *     none
      * @param allowed a further condition for the node; it is only called for nodes that may get replicas and have no
      *     voter of the partition
      * @return the node's position; -1 if there is none
      */
-    int bestFor(ProjectedPartition holding, int leaving, IntPredicate allowed) {
+    int bestFor(ProjectedPartition projected, int leaving, IntPredicate allowed) {
         int best = -1;
         int bestInZone = 0;
         for (int node = 0; node < replicas.length; node++) {
-            if (!nodes.mayGet(node)
-                    || holding.voters().contains(node)
+            if (!nodes.canAcceptReplicas(node)
+                    || projected.voters().contains(node)
                     || !allowed.test(node)
-                    || !nodes.hasSpaceFor(holding, node)) {
+                    || !nodes.hasSpaceFor(projected, node)) {
                 continue;
             }
-            int inZone = holding.votersIn(nodes.zoneOf(node), leaving);
-            if (best < 0 || inZone < bestInZone || inZone == bestInZone && isBetter(holding, node, best)) {
+            int inZone = projected.votersIn(nodes.zoneOf(node), leaving);
+            if (best < 0 || inZone < bestInZone || inZone == bestInZone && isBetter(projected, node, best)) {
                 best = node;
                 bestInZone = inZone;
             }
@@ -53,17 +57,18 @@ final class TableLoad {
         return best;
     }
 
-    private boolean isBetter(ProjectedPartition holding, int node, int other) {
-        boolean hasData = holding.isHeldBy(node);
-        return hasData != holding.isHeldBy(other) ? hasData : compareFilled(node, other, 1) < 0;
+    private boolean isBetter(ProjectedPartition projected, int node, int other) {
+        boolean hasData = projected.isHeldBy(node);
+        return hasData != projected.isHeldBy(other) ? hasData : compareLoad(node, other, 1) < 0;
     }
 
     /**
-     * Compares the replicas of two nodes in relation to their weights, as if both got {@code more} replicas.
+     * Compares the load of two nodes, as if each got {@code more} additional replicas. The load is the number of this
+     * table's replicas relative to the node's weight. The voters of all tables break ties.
      *
-     * @return negative if {@code node} would have fewer than {@code other}
+     * @return negative if {@code node} would be less loaded than {@code other}
      */
-    int compareFilled(int node, int other, int more) {
+    int compareLoad(int node, int other, int more) {
         int ofTable = Long.compare(
                 (long) (replicas[node] + more) * nodes.weight(other),
                 (long) (replicas[other] + more) * nodes.weight(node));
@@ -75,7 +80,7 @@ final class TableLoad {
     }
 
     /** Whether moving a replica from {@code from} to {@code to} would balance the two better. */
-    boolean isEvenerAt(int to, int from) {
+    boolean improvesBalance(int to, int from) {
         return (2L * replicas[to] + 1) * nodes.weight(from) < (2L * replicas[from] - 1) * nodes.weight(to);
     }
 }

@@ -17,20 +17,20 @@ final class TablePlan {
     private final TableInfo table;
     private final PlanNodes nodes;
     private final boolean balancing;
-    private final List<ProjectedPartition> holdings = new ArrayList<>();
+    private final List<ProjectedPartition> projections = new ArrayList<>();
     private final List<PlannedMove> moves = new ArrayList<>();
     private TableShares shares;
     private boolean settled;
 
-    /** Also adds the table's voters to the nodes' load. */
+    /** Starts a plan for the table. As a side effect, adds the table's voters to the counts in {@code nodes}. */
     TablePlan(Topology topology, TableInfo table, Map<PartitionId, Move> inProgress, PlanNodes nodes) {
         this.table = table;
         this.nodes = nodes;
         balancing = table.balanceDue() && !topology.moves().balancingPaused();
         for (PartitionInfo partition : topology.partitionsOf(table.name())) {
-            var holding = ProjectedPartition.of(table, partition, inProgress.get(partition.id()), nodes);
-            holding.voters().forEach(node -> nodes.carryMore(node, 1));
-            holdings.add(holding);
+            var projected = ProjectedPartition.of(table, partition, inProgress.get(partition.id()), nodes);
+            projected.voters().forEach(node -> nodes.carryMore(node, 1));
+            projections.add(projected);
         }
     }
 
@@ -38,8 +38,8 @@ final class TablePlan {
         return table;
     }
 
-    List<ProjectedPartition> holdings() {
-        return holdings;
+    List<ProjectedPartition> projections() {
+        return projections;
     }
 
     List<PlannedMove> moves() {
@@ -48,12 +48,12 @@ final class TablePlan {
 
     TableShares shares() {
         if (shares == null) {
-            shares = new TableShares(table, holdings, nodes);
+            shares = new TableShares(table, projections, nodes);
         }
         return shares;
     }
 
-    /** Whether nothing is planned and nothing waits for a node. */
+    /** Whether no move is planned for the table, and no voter is still to reach its balanced placement. */
     boolean isQuiet() {
         return settled && moves.isEmpty();
     }
@@ -63,41 +63,41 @@ final class TablePlan {
         return balancing && isQuiet() && !table.isMeta();
     }
 
-    /** Must be called only once. */
+    /** Plans at most one move for each partition of the table. Must be called only once. */
     void planMoves() {
-        var load = new TableLoad(nodes, holdings);
+        var load = new TableLoad(nodes, projections);
         var repair = new ReplicaRepair(table, nodes, load);
         Optional<VoterBalancer> balance =
-                balancing ? Optional.of(new VoterBalancer(shares(), holdings, nodes)) : Optional.empty();
+                balancing ? Optional.of(new VoterBalancer(shares(), projections, nodes)) : Optional.empty();
         settled = true;
-        for (int number = 0; number < holdings.size(); number++) {
+        for (int number = 0; number < projections.size(); number++) {
             int partition = number;
-            ProjectedPartition holding = holdings.get(partition);
+            ProjectedPartition projected = projections.get(partition);
             settled &= balance.map(all -> !all.isOpen(partition)).orElse(true);
-            if (holding.isMoving()) {
+            if (projected.isMoving()) {
                 continue;
             }
             List<Integer> target = balance.map(all -> all.target(partition)).orElse(List.of());
-            repair.moveFor(holding, target)
+            repair.moveFor(projected, target)
                     .or(() -> balance.flatMap(all -> all.moveFor(partition)))
-                    .map(move -> repair.inPlace(holding, move))
+                    .map(move -> repair.inPlace(projected, move))
                     .ifPresent(move -> {
                         moves.add(move);
                         load.apply(move);
-                        carry(holding, move);
+                        carry(projected, move);
                     });
         }
         if (balancing && isQuiet()) {
-            moves.addAll(new LearnerBalancer(holdings, nodes, repair, load).moves());
+            moves.addAll(new LearnerBalancer(projections, nodes, repair, load).moves());
         }
     }
 
-    private void carry(ProjectedPartition holding, PlannedMove move) {
+    private void carry(ProjectedPartition projected, PlannedMove move) {
         if (move.role() == ReplicaInfo.Role.VOTER) {
             move.to().map(nodes::position).ifPresent(node -> nodes.carryMore(node, 1));
             move.from()
                     .map(nodes::position)
-                    .filter(holding.voters()::contains)
+                    .filter(projected.voters()::contains)
                     .ifPresent(node -> nodes.carryMore(node, -1));
         }
     }
@@ -105,6 +105,6 @@ final class TablePlan {
     /** Whether the table is still being balanced: moves are planned, in progress, paused, or waiting for a node. */
     boolean isUnbalanced() {
         return table.balanceDue()
-                && (!balancing || !isQuiet() || holdings.stream().anyMatch(ProjectedPartition::isMoving));
+                && (!balancing || !isQuiet() || projections.stream().anyMatch(ProjectedPartition::isMoving));
     }
 }

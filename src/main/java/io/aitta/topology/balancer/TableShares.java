@@ -10,16 +10,17 @@ import java.util.stream.IntStream;
 
 /**
  * Computes how many voters of a table each node should have: in proportion to the weights, if the zones allow this.
- * Only carriers count: the nodes in the table's voter zones that should have replicas. They include nodes that are temporarily down, because these
- * are expected back.
+ * Only <em>carriers</em> get a share: the nodes in the table's voter zones that should hold replicas
+ * ({@link PlanNodes#isCarrier}). They include nodes that are temporarily down, because these are expected back.
  *
  * <p>For {@code _meta}, weights do not count: it is small, and a node that carries no tables may keep it.
  */
 final class TableShares {
     private final TableInfo table;
-    private final List<ProjectedPartition> holdings;
+    private final List<ProjectedPartition> projections;
     private final PlanNodes nodes;
-    // Sorted by zone. Here, the zones with carriers are numbered from 0 without gaps.
+    // The node positions of the carriers, sorted by zone. This class numbers only the zones that have carriers, from 0
+    // without gaps.
     private final List<Integer> carriers = new ArrayList<>();
     private final int[] zoneOfCarrier;
     private final int[] carrierAt;
@@ -27,9 +28,9 @@ final class TableShares {
     private final TreeMap<Integer, ZoneShares> byReplicas = new TreeMap<>();
     private final double[] shares;
 
-    TableShares(TableInfo table, List<ProjectedPartition> holdings, PlanNodes nodes) {
+    TableShares(TableInfo table, List<ProjectedPartition> projections, PlanNodes nodes) {
         this.table = table;
-        this.holdings = holdings;
+        this.projections = projections;
         this.nodes = nodes;
         for (int node = 0; node < nodes.count(); node++) {
             if ((nodes.isCarrier(node) || keepsMeta(node)) && table.isVoterZone(nodes.zoneName(node))) {
@@ -49,7 +50,7 @@ final class TableShares {
         for (int i = 0; i < zoneOfCarrier.length; i++) {
             carrierAt[carriers.get(i)] = i;
         }
-        replicas = holdings.stream().mapToInt(this::replicasOf).toArray();
+        replicas = projections.stream().mapToInt(this::replicasOf).toArray();
         shares = new double[carriers.size()];
         if (!carriers.isEmpty()) {
             findShares();
@@ -60,21 +61,21 @@ final class TableShares {
         return table.isMeta()
                 && !nodes.isLost(node)
                 && !nodes.isDraining(node)
-                && holdings.get(0).voters().contains(node);
+                && projections.get(0).voters().contains(node);
     }
 
     private int weight(int node) {
         return table.isMeta() ? 1 : nodes.weight(node);
     }
 
-    private int replicasOf(ProjectedPartition holding) {
-        int possible = Math.min(holding.wanted(), carriers.size());
-        boolean oneTooMany = table.isMeta() && possible % 2 == 0 && carried(holding) < possible;
+    private int replicasOf(ProjectedPartition projected) {
+        int possible = Math.min(projected.wanted(), carriers.size());
+        boolean oneTooMany = table.isMeta() && possible % 2 == 0 && carried(projected) < possible;
         return oneTooMany ? possible - 1 : possible;
     }
 
-    private int carried(ProjectedPartition holding) {
-        return (int) holding.voters().stream().filter(carriers::contains).count();
+    private int carried(ProjectedPartition projected) {
+        return (int) projected.voters().stream().filter(carriers::contains).count();
     }
 
     private void findShares() {
@@ -91,12 +92,12 @@ final class TableShares {
         });
     }
 
-    /** The nodes of the carriers. The number of a carrier is its position in this list. */
+    /** The node positions of the carriers. A carrier's index in this list is its index in the arrays of this class. */
     List<Integer> carriers() {
         return carriers;
     }
 
-    /** The node's position among the carriers; -1 if it is not a carrier. */
+    /** The node's index in {@link #carriers()}; -1 if the node is not a carrier. */
     int carrier(int node) {
         return carrierAt[node];
     }
@@ -106,7 +107,10 @@ final class TableShares {
         return zoneOfCarrier;
     }
 
-    /** The share of each carrier. Their sum is the number of voters that all partitions should have. */
+    /**
+     * The number of voters that each carrier should have, as a fraction. The shares add up to the number of voters that
+     * all partitions should have.
+     */
     double[] shares() {
         return shares;
     }
@@ -129,7 +133,7 @@ final class TableShares {
     /** For each zone, the number of voters that the partition has there. */
     int[] inZones(int partition) {
         int[] inZone = new int[zoneMost(partition).length];
-        for (int voter : holdings.get(partition).voters()) {
+        for (int voter : projections.get(partition).voters()) {
             if (carrierAt[voter] >= 0) {
                 inZone[zoneOfCarrier[carrierAt[voter]]]++;
             }

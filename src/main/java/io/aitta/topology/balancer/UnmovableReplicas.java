@@ -10,14 +10,15 @@ import java.util.Set;
  * Replicas of one table that must stay on a draining node, because no other node can hold them. Such a drain is
  * rejected, but nodes may go down afterwards. This explains why the drain does not complete.
  *
- * @param zone the zone in which the learners stay; empty: voters
+ * @param zone the zone or region, if the replicas are learners; empty if they are voters
  * @param replicas number of these replicas
  * @param wanted desired number of replicas of each partition
- * @param places minimum number of nodes that can hold the replicas of one of the partitions
+ * @param places the number of nodes that can hold these replicas, for the partition that has the fewest such nodes
  */
 public record UnmovableReplicas(String table, Optional<String> zone, int replicas, int wanted, int places) {
     /**
-     * The unmovable replicas by table; empty if the node is not being drained, or if all of its replicas can move.
+     * The replicas that cannot leave a draining node, grouped by table and, for learners, by zone. Empty if the node is
+     * not being drained, or if all of its replicas can move.
      *
      * @param up nodes that can be reached now
      */
@@ -29,8 +30,8 @@ public record UnmovableReplicas(String table, Optional<String> zone, int replica
     }
 
     /**
-     * The replicas that lose their only possible place when a node is drained: the worst case of the first table; empty
-     * if there are none.
+     * The replicas that a drain command would leave without a node to go to: those of the worst affected partition of
+     * the first affected table. Empty if there are none.
      *
      * @param before the topology before the drain command
      * @param after the same topology after the command
@@ -40,7 +41,7 @@ public record UnmovableReplicas(String table, Optional<String> zone, int replica
         return new DrainFeasibility(before, up).lostIn(new DrainFeasibility(after, up));
     }
 
-    /** Returns a copy with a replica count of one. */
+    /** Returns a copy with a replica count of one, because a single node holds at most one replica of a partition. */
     UnmovableReplicas ofOneNode() {
         return new UnmovableReplicas(table, zone, 1, wanted, places);
     }

@@ -18,29 +18,29 @@ import java.util.Optional;
  */
 final class VoterBalancer {
     private final TableShares shares;
-    private final List<ProjectedPartition> holdings;
+    private final List<ProjectedPartition> projections;
     private final PlanNodes nodes;
     private final List<List<Integer>> targets = new ArrayList<>();
 
-    VoterBalancer(TableShares shares, List<ProjectedPartition> holdings, PlanNodes nodes) {
+    VoterBalancer(TableShares shares, List<ProjectedPartition> projections, PlanNodes nodes) {
         this.shares = shares;
-        this.holdings = holdings;
+        this.projections = projections;
         this.nodes = nodes;
         if (shares.carriers().isEmpty()) {
-            holdings.forEach(holding -> targets.add(List.of()));
+            projections.forEach(projected -> targets.add(List.of()));
         } else {
             findTargets();
         }
     }
 
     private void findTargets() {
-        int count = holdings.size();
+        int count = projections.size();
         boolean[][] placed = new boolean[count][shares.carriers().size()];
         boolean[][] free = new boolean[count][shares.carriers().size()];
         int[][] least = new int[count][];
         int[][] most = new int[count][];
         for (int partition = 0; partition < count; partition++) {
-            for (int voter : holdings.get(partition).voters()) {
+            for (int voter : projections.get(partition).voters()) {
                 int replacement = nodes.replacementOf(voter);
                 if (shares.carrier(voter) >= 0) {
                     placed[partition][shares.carrier(voter)] = true;
@@ -48,8 +48,8 @@ final class VoterBalancer {
                     free[partition][shares.carrier(replacement)] = true;
                 }
             }
-            for (int learner : holdings.get(partition).learners()) {
-                if (shares.carrier(learner) >= 0 && holdings.get(partition).hasSpareLearnerOn(learner)) {
+            for (int learner : projections.get(partition).learners()) {
+                if (shares.carrier(learner) >= 0 && projections.get(partition).hasSpareLearnerOn(learner)) {
                     free[partition][shares.carrier(learner)] = true;
                 }
             }
@@ -70,7 +70,7 @@ final class VoterBalancer {
 
     /** Whether any target node is still missing its voter of the partition. */
     boolean isOpen(int partition) {
-        return !holdings.get(partition).voters().containsAll(targets.get(partition));
+        return !projections.get(partition).voters().containsAll(targets.get(partition));
     }
 
     /**
@@ -78,29 +78,29 @@ final class VoterBalancer {
      * balanced between the moves. There is none while a voter is down, because a move could then do harm.
      */
     Optional<PlannedMove> moveFor(int partition) {
-        ProjectedPartition holding = holdings.get(partition);
+        ProjectedPartition projected = projections.get(partition);
         List<Integer> target = targets.get(partition);
-        if (!holding.voters().stream().allMatch(nodes::isUp)) {
+        if (!projected.voters().stream().allMatch(nodes::isUp)) {
             return Optional.empty();
         }
-        List<Integer> leaving = holding.voters().stream()
+        List<Integer> leaving = projected.voters().stream()
                 .filter(node -> !target.contains(node) && !nodes.isDraining(node))
                 .toList();
         List<Integer> coming = target.stream()
-                .filter(node -> !holding.voters().contains(node) && nodes.mayGet(node))
-                .filter(node -> nodes.hasSpaceFor(holding, node))
+                .filter(node -> !projected.voters().contains(node) && nodes.canAcceptReplicas(node))
+                .filter(node -> nodes.hasSpaceFor(projected, node))
                 .toList();
         return coming.stream()
                 .flatMap(to -> leaving.stream().map(from -> new int[] {from, to}))
                 .min(Comparator.comparing(pair -> nodes.zoneOf(pair[0]) != nodes.zoneOf(pair[1])))
-                .map(pair -> move(holding, partition, pair[0], pair[1]));
+                .map(pair -> move(projected, partition, pair[0], pair[1]));
     }
 
-    private PlannedMove move(ProjectedPartition holding, int partition, int from, int to) {
+    private PlannedMove move(ProjectedPartition projected, int partition, int from, int to) {
         MoveCause cause =
-                shares.hasZonesRight(partition) && holding.isInVoterZones(from) ? MOVE_CAUSE_BALANCE : MOVE_CAUSE_ZONE;
-        return holding.learners().contains(to) && !nodes.promotesInPlace()
-                ? PlannedMove.remove(holding.id(), nodes.id(to), cause)
-                : PlannedMove.replace(holding.id(), nodes.id(from), nodes.id(to), cause);
+                shares.hasZonesRight(partition) && projected.isInVoterZones(from) ? MOVE_CAUSE_BALANCE : MOVE_CAUSE_ZONE;
+        return projected.learners().contains(to) && !nodes.promotesInPlace()
+                ? PlannedMove.remove(projected.id(), nodes.id(to), cause)
+                : PlannedMove.replace(projected.id(), nodes.id(from), nodes.id(to), cause);
     }
 }

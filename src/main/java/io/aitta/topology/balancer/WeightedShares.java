@@ -14,7 +14,8 @@ final class WeightedShares {
     private WeightedShares() {}
 
     /**
-     * Finds the level at which the parts add up to {@code total}, by bisection, and returns these parts.
+     * Water-filling: finds by bisection the level at which the parts add up to {@code total}, and returns the parts at
+     * that level.
      *
      * @param parts computes the parts at a level; a higher level must not make any part smaller
      * @param top a level at which the parts add up to at least {@code total}
@@ -49,8 +50,9 @@ final class WeightedShares {
     }
 
     /**
-     * Rounds each fraction up or down, so that the results add up to {@code total}. The fractions must add up to it
-     * too, or allow such a rounding. Those with the largest sum of remainder and claim are rounded up.
+     * Rounds each fraction up or down, so that the results add up to {@code total}, which must be possible. The
+     * fractions with the largest sum of fractional part and claim are rounded up. A claim is a bonus, such as the
+     * number of replicas that a node lacks in other tables.
      */
     static int[] rounded(double[] fractions, double[] claims, int total) {
         int[] whole = new int[fractions.length];

@@ -3,9 +3,9 @@ package io.aitta.topology.balancer;
 import java.util.Arrays;
 
 /**
- * The shares of zones and nodes in partitions that all have the same number of replicas, as fractions. They are in
- * proportion to the weights, with two limits: a node never has two replicas of a partition, and a zone never has more
- * than necessary.
+ * Computes how many replicas each zone and each node should have, as fractions, for a set of partitions that all have
+ * the same number of replicas. The shares are proportional to the weights, with two limits: a node never has two
+ * replicas of a partition, and a zone never has more replicas of a partition than necessary.
  *
  * <p>The replicas of a partition are spread evenly over the zones: the numbers of two zones differ by at most one,
  * unless all nodes of a zone are used.
@@ -53,7 +53,10 @@ final class ZoneShares {
         return Arrays.stream(sizes).map(size -> Math.min(size, limit)).toArray();
     }
 
-    /** The shares of the zones at a number of replicas per weight, within the zones' limits. */
+    /**
+     * The share of each zone if every node gets {@code level} replicas per unit of weight, clamped to the zone's
+     * limits.
+     */
     private double[] zonesAt(double level) {
         double[] shares = new double[zoneMost.length];
         for (int node = 0; node < zoneOf.length; node++) {
@@ -79,7 +82,7 @@ final class ZoneShares {
         return ofZones;
     }
 
-    /** The shares of a zone's nodes add up to the zone's share. */
+    /** The share of each node. The shares of a zone's nodes add up to the zone's share. */
     double[] ofNodes() {
         int[] sizes = sizes(zoneOf);
         double[] shares = new double[weights.length];

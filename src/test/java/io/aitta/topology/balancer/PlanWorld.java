@@ -236,7 +236,7 @@ final class PlanWorld {
 
     void carryOut(PlannedMove move) {
         PartitionInfo before = partition(move.partition());
-        move.to().ifPresent(to -> assertThat(mayGet(to)).as("%s", move).isTrue());
+        move.to().ifPresent(to -> assertThat(canAcceptReplicas(to)).as("%s", move).isTrue());
         move.from()
                 .ifPresent(
                         from -> assertThat(before.isHeldBy(from)).as("%s", move).isTrue());
@@ -306,13 +306,13 @@ final class PlanWorld {
         return lost.contains(node) || nodes.get(node).lost();
     }
 
-    boolean mayGet(NodeId node) {
+    boolean canAcceptReplicas(NodeId node) {
         NodeInfo info = nodes.get(node);
         return isUp(node) && info.weight() > 0 && !info.draining();
     }
 
-    List<NodeId> mayGet() {
-        return nodes.keySet().stream().filter(this::mayGet).toList();
+    List<NodeId> eligibleNodes() {
+        return nodes.keySet().stream().filter(this::canAcceptReplicas).toList();
     }
 
     NodeInfo info(NodeId node) {

@@ -61,7 +61,7 @@ class PlannerPropertyTest {
                         && !partition.voters().stream().allMatch(isInside)) {
                     assertThat(partition.voters())
                             .containsAll(
-                                    world.mayGet().stream().filter(isInside).toList());
+                                    world.eligibleNodes().stream().filter(isInside).toList());
                 }
             }
         } catch (AssertionError | RuntimeException failed) {
@@ -116,7 +116,7 @@ class PlannerPropertyTest {
     void balancedReplicasFollowTheWeightsWithinOne(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(8), 1 + random.nextInt(60));
-        Assume.that(world.mayGet().stream()
+        Assume.that(world.eligibleNodes().stream()
                         .map(node -> world.info(node).zone())
                         .distinct()
                         .count()
@@ -132,7 +132,7 @@ class PlannerPropertyTest {
     void partitionsThatWantDifferentNumbersOfReplicasAreBalancedToo(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(8), 1 + random.nextInt(30));
-        int carriers = world.mayGet().size();
+        int carriers = world.eligibleNodes().size();
         for (int partition = 0; partition < world.partitions("t").size(); partition++) {
             world.change("t", partition, info -> info.withReplicasWanted(random.nextInt(carriers + 1)));
         }
@@ -256,7 +256,7 @@ class PlannerPropertyTest {
     private static void checkSettled(PlanWorld world, String table) {
         for (PartitionInfo partition : world.partitions(table)) {
             List<NodeId> voters = partition.voters();
-            boolean free = world.mayGet().stream().anyMatch(node -> !partition.isHeldBy(node));
+            boolean free = world.eligibleNodes().stream().anyMatch(node -> !partition.isHeldBy(node));
             if (2 * world.up(voters) <= voters.size()) {
                 continue;
             }
@@ -336,7 +336,7 @@ class PlannerPropertyTest {
     }
 
     private static List<NodeId> carriersByZone(PlanWorld world) {
-        return world.mayGet().stream()
+        return world.eligibleNodes().stream()
                 .sorted(Comparator.comparing(node -> world.info(node).zone()))
                 .toList();
     }
@@ -388,7 +388,7 @@ class PlannerPropertyTest {
     private static Map<NodeId, Double> sharesUnderCap(PlanWorld world, int replicas) {
         int cap = world.partitions("t").size();
         var shares = new HashMap<NodeId, Double>();
-        var open = new ArrayList<>(world.mayGet());
+        var open = new ArrayList<>(world.eligibleNodes());
         double rest = (double) cap * replicas;
         while (!open.isEmpty()) {
             double each = rest

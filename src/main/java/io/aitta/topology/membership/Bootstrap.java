@@ -20,17 +20,24 @@ import java.util.stream.Collectors;
  * nodes remember different versions of it, the newest is used.
  */
 public final class Bootstrap {
-    /** The introduction of a node that joins: the node, and the cluster it remembers. */
+    /**
+     * What a joining node tells the others: its description, and the cluster that it remembers from an earlier run, if
+     * any.
+     */
     public record Introduction(NodeInfo node, Optional<KnownCluster> known) {}
 
     /** The decision about the cluster. */
     public sealed interface Verdict {
-        /** Not enough is known yet. */
+        /** No decision is possible yet: nodes or their introductions are missing. */
         record Wait() implements Verdict {}
 
         record Join(KnownCluster cluster) implements Verdict {}
 
-        /** @param meta the members of {@code _meta} */
+        /**
+         * Bootstrap a new cluster.
+         *
+         * @param meta the nodes that will hold {@code _meta}
+         */
         record CreateCluster(List<KnownCluster.MetaMember> meta) implements Verdict {}
     }
 
@@ -38,8 +45,9 @@ public final class Bootstrap {
 
     /**
      * @param introductions the introductions in the order of arrival, one for each node
-     * @param present the nodes that are currently present
-     * @param seeds HOST:PORT of the cluster ports of nodes that a new cluster needs
+     * @param present the nodes that are currently present, whether or not they have introduced themselves
+     * @param seeds the cluster endpoints (HOST:PORT) of the nodes that must be present before a new cluster is
+     *     bootstrapped
      * @param expectNodes minimum number of nodes of a new cluster, at least 1
      * @param metaReplicas how many members {@code _meta} of a new cluster should have, at least 1
      * @param waitedLongEnough whether to ignore missing introductions; it only matters if some nodes remember a cluster
@@ -75,9 +83,9 @@ public final class Bootstrap {
 
     /** The seeds that are not among {@code nodes}. */
     public static List<String> missing(Collection<String> seeds, Collection<NodeInfo> nodes) {
-        var there =
+        var endpoints =
                 nodes.stream().map(node -> node.message().getClusterEndpoint()).toList();
-        return seeds.stream().filter(seed -> !there.contains(seed)).toList();
+        return seeds.stream().filter(seed -> !endpoints.contains(seed)).toList();
     }
 
     private static Optional<KnownCluster> mostRemembered(
@@ -87,7 +95,7 @@ public final class Bootstrap {
                 .toList();
         Map<String, Long> votes =
                 known.stream().collect(Collectors.groupingBy(KnownCluster::clusterId, Collectors.counting()));
-        // On a tie, the first cluster wins.
+        // On a tie, the cluster of the earliest introduction wins.
         return known.stream()
                 .reduce((most, next) -> votes.get(next.clusterId()) > votes.get(most.clusterId()) ? next : most)
                 .filter(most -> done || 2 * votes.get(most.clusterId()) > present)

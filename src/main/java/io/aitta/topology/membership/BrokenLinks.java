@@ -26,11 +26,12 @@ public record BrokenLinks<N>(Map<N, Set<N>> observers) {
     }
 
     /**
-     * Whether {@code self} should treat {@code node} as unreachable. It should if it cannot reach the node itself. In a
-     * large cluster, only some of the members watch each node. Then it also should if more than half of the node's
-     * watchers cannot reach it. Watchers that are unreachable themselves do not count.
+     * Whether {@code self} should treat {@code node} as unreachable. This is the case if the failure detector of
+     * {@code self} cannot reach the node. In a large cluster, only some of the members watch each node, so it is also
+     * the case there if more than half of the node's watchers cannot reach it. Watchers that are unreachable themselves
+     * do not count.
      *
-     * @param members all nodes, including these two
+     * @param members all nodes, including {@code self} and {@code node}
      * @param mostWatchers maximum number of nodes that watch a node
      */
     public boolean areCut(N self, N node, Collection<N> members, int mostWatchers) {

@@ -38,7 +38,8 @@ public final class DowningRule {
 
     /**
      * @param millis how long the member has been unreachable
-     * @param isBlocking whether a member cannot join or leave, or an admin command cannot run, until it is removed
+     * @param isBlocking whether the member blocks others: another member cannot join or leave, or an admin command
+     *     cannot run, until it is removed
      * @return the reason to log; empty if the member stays
      */
     public static Optional<String> reasonToRemove(Sign sign, long millis, boolean isBlocking, long removeAfterMillis) {
@@ -54,10 +55,10 @@ public final class DowningRule {
     }
 
     /**
-     * Whether one side of a network partition may remove the other. It may if it has a majority of the topology's
+     * Whether one side of a network partition may remove the other side. It may if it has a majority of the topology's
      * nodes, or at least half of the members together with a majority of the voters of {@code _meta}. Nodes that the
-     * topology does not know yet do not count, or they could turn a minority into a majority. Nor do the
-     * {@link Regions#distantNodes}.
+     * topology does not know yet are not counted, because they could turn a minority into a majority. The
+     * {@link Regions#distantNodes} are not counted either.
      *
      * @param here the nodes on this side, including those that wait to join
      * @param members the full members of the Pekko cluster on both sides

@@ -10,12 +10,12 @@ import io.aitta.topology.Topology;
 import java.util.List;
 
 /**
- * A node's record of its cluster. With it, the node finds {@code _meta} before it knows a topology. A node holds a
- * replica of {@code _meta} if and only if this record says so. So it starts or removes that replica only after the
- * record is on its disk.
+ * What a node persists about its cluster, so that it can find {@code _meta} before it has a topology. A node holds a
+ * replica of {@code _meta} if and only if this record says so. So the node starts or removes that replica only after
+ * the record is on its disk.
  *
- * @param asOf an epoch in which this was valid; a newer record replaces an older one. {@link Epoch#ZERO}: the record
- *     was written when the cluster was bootstrapped
+ * @param asOf a topology epoch in which this record was valid; a newer record replaces an older one. {@link Epoch#ZERO}
+ *     if the record was written when the cluster was bootstrapped
  * @param meta the holders of {@code _meta}, including learners, in order of preference; at least one
  */
 public record KnownCluster(String clusterId, Epoch asOf, List<MetaMember> meta) {
@@ -23,8 +23,8 @@ public record KnownCluster(String clusterId, Epoch asOf, List<MetaMember> meta) 
      * A holder of {@code _meta}. It is identified by its incarnation too, because a node that has lost its data
      * directory must not vote under its old name: it does not know its earlier votes.
      *
-     * @param initialVoter whether it is one of the first members of {@code _meta}, which may bootstrap the group; other
-     *     members learn about the group from them
+     * @param initialVoter whether the node is one of the first members of {@code _meta}, which may bootstrap the Raft
+     *     group; later members learn about the group from them
      */
     public record MetaMember(NodeId node, String incarnation, boolean initialVoter) {
         /** An initial voter. */
@@ -32,7 +32,7 @@ public record KnownCluster(String clusterId, Epoch asOf, List<MetaMember> meta) 
             this(node, incarnation, true);
         }
 
-        /** Whether a node has this member's id, but another data directory. */
+        /** Whether {@code other} has this member's node id, but a different data directory. */
         public boolean isReplacedBy(NodeInfo other) {
             return node.equals(other.id()) && !incarnation.equals(other.incarnation());
         }
@@ -64,8 +64,9 @@ public record KnownCluster(String clusterId, Epoch asOf, List<MetaMember> meta) 
     }
 
     /**
-     * Whether this record of the same cluster replaces an older one. It must be stored even if its content is the same,
-     * because another node may remember a state in between.
+     * Whether this record is of the same cluster as {@code older}, and of a later topology epoch. A newer record must
+     * be stored even if it lists the same members: another node may remember different members from an epoch in
+     * between, and that record must not look like the newest.
      */
     public boolean isNewerThan(KnownCluster older) {
         return clusterId.equals(older.clusterId) && asOf.isNewerThan(older.asOf);

@@ -15,15 +15,17 @@ import java.util.stream.Collectors;
 
 /**
  * Lets nodes that have just started agree on one node that starts the cluster. Each node votes for the lowest address
- * that it has heard of, and tells the others. A node starts it when it has the votes of a majority, including its own.
- * If it remembers a cluster, this is a majority of the cluster's nodes, otherwise a majority of itself and its seeds.
- * Any two majorities have a node in common, and each node votes for one node at a time. A node that hears of a running
- * cluster joins it instead, and one without a cluster waits for any node that remembers one.
+ * that it has heard of, and tells the others. A node starts the cluster when it has the votes of a majority, including
+ * its own vote. For a node that remembers a cluster, this is a majority of that cluster's nodes, and otherwise a
+ * majority of the node and its seeds. Any two majorities have a node in common, and each node votes for one node at a
+ * time. A node that hears of a running cluster joins it instead, and a node that remembers no cluster waits for any
+ * node that does.
  *
- * <p>A minority of a remembered cluster starts it too. It can serve EVENTUAL reads, and allows forced recovery, and nodes
- * that come later join it. But two parts can only merge by a restart of one ({@link #isBetter}), so silence alone is not
- * enough: the other nodes must be known to be down ({@link Port#CLOSED}). Two running nodes cannot both find that of each
- * other. For nodes that may be running, a minority waits much longer.
+ * <p>A minority of a remembered cluster may start it too. The minority can serve EVENTUAL reads and allows forced
+ * recovery, and nodes that come later join it. But if two parts of a cluster start separately, they can only merge by a
+ * restart of one part ({@link #isBetter}). So silence alone is not enough: the other nodes must be known to be down
+ * ({@link Port#CLOSED}), which two running nodes cannot both find of each other. If other nodes may be running, a
+ * minority waits much longer.
  *
  * <p>Two nodes may still start a cluster, for example because one of them was paused. Even then, nothing is lost: a new
  * cluster is bootstrapped only when all seeds are in it ({@link Bootstrap}), and an old one needs majorities of its
@@ -34,29 +36,37 @@ public final class SeedElection {
     /** A vote expires when its candidate has been silent for this long. */
     static final long VOTE_TIMEOUT = 4_000 * MILLI;
     /**
-     * A vote only counts if it responds to a message that the candidate sent within this time. Well below
-     * {@link #VOTE_TIMEOUT}.
+     * A vote only counts if it responds to a message that the candidate sent within this time. This is well below
+     * {@link #VOTE_TIMEOUT}, so that a candidate stops counting a vote before the voter lets it expire.
      */
     static final long VOTE_MAX_AGE = 2_000 * MILLI;
     /** How long a minority of a remembered cluster waits for nodes that are down. */
     static final long MINORITY_WAIT = 10_000 * MILLI;
     /** How long a majority waits for a node that is running but silent, and may have started the cluster already. */
     static final long MAJORITY_WAIT = 5_000 * MILLI;
-    /** A longer gap between two decisions was a pause of this node, which says nothing about the others. */
+    /**
+     * The most that one call of {@link #decide} adds to the waiting times. A longer gap between two calls means that
+     * this node was paused, which says nothing about the other nodes.
+     */
     private static final long MAX_STEP = 1_000 * MILLI;
-    /** How long the only node of a remembered cluster asks its seeds whether they belong to another one. */
+    /**
+     * How long the only node of a remembered cluster waits before it starts, to learn whether its seeds belong to
+     * another cluster.
+     */
     static final long SINGLE_NODE_WAIT = 1_000 * MILLI;
 
     /**
      * A message from one node to another.
      *
      * @param address the sender's cluster address, HOST:PORT
-     * @param cluster the cluster that the sender remembers; empty for none
+     * @param cluster the id of the cluster that the sender remembers; empty if it remembers none
      * @param vote the address of the node that should start the cluster, in the sender's view
-     * @param members number of members in its running cluster; 0 if it has not joined one
-     * @param oldest the address of the node that started that cluster; empty for none
-     * @param sentAt send time on the sender's clock
-     * @param responses {@code sentAt} of the receiver's last message; 0 for none
+     * @param members the number of members of the running cluster that the sender has joined; 0 if it has not joined
+     *     one
+     * @param oldest the address of the node that started that running cluster; empty if the sender has not joined one
+     * @param sentAt the send time, in nanoseconds of the sender's clock
+     * @param responses an echo of the {@code sentAt} of the last announcement that the sender got from the receiver; 0
+     *     if there was none. It tells the receiver how recent the vote is
      */
     public record Announcement(
             NodeId node,
@@ -67,7 +77,7 @@ public final class SeedElection {
             String oldest,
             long sentAt,
             long responses) {
-        /** As if the sender remembered no cluster and had joined none. */
+        /** Returns a copy in which the sender neither remembers a cluster nor has joined one. */
         public Announcement withoutCluster() {
             return new Announcement(node, address, "", vote, 0, "", sentAt, responses);
         }
@@ -117,12 +127,18 @@ public final class SeedElection {
     private final Map<String, Port> ports = new HashMap<>();
     private final long waitForPeers;
     private long decidedAt;
-    /** How long this node has been its own candidate. */
+    /** How long this node has been voting for itself, in nanoseconds. */
     private long waited;
-    /** For how much of that time no silent node has been found possibly running. */
+    /**
+     * The most recent part of {@link #waited} during which the port of every silent node was closed or not yet probed,
+     * in nanoseconds.
+     */
     private long othersDownFor;
 
-    /** The member through which this node last tried to join a running cluster; empty if there was none. */
+    /**
+     * The address of the member through which this node last tried to join a running cluster; empty if it has not
+     * tried.
+     */
     private String joinedThrough = "";
 
     private String vote;
@@ -130,11 +146,11 @@ public final class SeedElection {
 
     /**
      * @param address this node's HOST:PORT for other nodes, written as in {@code seeds}
-     * @param cluster the cluster that the node remembers; empty for none
+     * @param cluster the id of the cluster that the node remembers; empty if it remembers none
      * @param nodes the nodes of that cluster; empty if there is none
-     * @param seeds may contain {@code address}
+     * @param seeds the addresses of the configured seed nodes; may contain {@code address}
      * @param lastSeen the addresses that the cluster's nodes had when this node stopped
-     * @param waitForPeers how long a minority waits for nodes that may be running
+     * @param waitForPeers how long a minority waits for nodes that may be running, in nanoseconds
      */
     public SeedElection(
             NodeId self,
@@ -160,7 +176,7 @@ public final class SeedElection {
         votedAt = now;
     }
 
-    /** The addresses to ask: the seeds, the remembered nodes, and nodes heard from recently. */
+    /** The addresses to send announcements to: the seeds, the remembered nodes, and nodes heard from recently. */
     public Set<String> contacts() {
         var all = new TreeSet<>(contacts);
         all.addAll(received.keySet());
@@ -168,8 +184,9 @@ public final class SeedElection {
     }
 
     /**
-     * The {@link #contacts}, and the node of an existing cluster that calls this one. The caller is left out if there are seeds
-     * other than this node: it may then be meant for another cluster, and merely have a reused address.
+     * The {@link #contacts}, plus {@code caller}: the address of a node of an existing cluster that has contacted this
+     * node. The caller is left out if this node has seeds other than itself, because this node may then be meant for
+     * another cluster, and merely have a reused address.
      */
     public Set<String> contactsWith(Optional<String> caller) {
         var all = contacts();
@@ -222,7 +239,7 @@ public final class SeedElection {
         return new Announcement(self, address, ofCluster, vote, members, oldest, now, responses);
     }
 
-    /** Call this several times a second. */
+    /** Decides what the node does next. Call this several times a second. */
     public Step decide(long now) {
         Set<String> silent = silent(now);
         long step = Math.min(now - decidedAt, MAX_STEP);
@@ -295,7 +312,10 @@ public final class SeedElection {
         received.values().removeIf(last -> now - last.at() > VOTE_TIMEOUT);
     }
 
-    /** Changes the vote, but only if its candidate votes for another node or is silent. */
+    /**
+     * Updates this node's vote. A vote for another node stands until that node falls silent or stops being a candidate.
+     * A node that is free to choose votes for the candidate with the lowest address, which may be itself.
+     */
     private void updateVote(long now) {
         var candidate = received.get(vote);
         if (!vote.equals(address) && (candidate == null || !isCandidate(candidate.announcement()))) {
@@ -378,13 +398,13 @@ public final class SeedElection {
     }
 
     /**
-     * Whether a member should leave its cluster, which lacks most of its nodes, to join the cluster of {@code other}. A
-     * bootstrapped cluster is better than one that is not bootstrapped yet. Then the larger cluster is better, and then
-     * the one whose oldest member has the lower address.
+     * Whether a member of a cluster that lacks most of its nodes should leave it, to join the running cluster of
+     * {@code other}. A bootstrapped cluster is better than one that is not bootstrapped yet. Then the larger cluster is
+     * better, and then the one whose oldest member has the lower address.
      *
-     * @param cluster the member's cluster; empty if it is not bootstrapped yet
-     * @param members its number of members
-     * @param oldest the address of the node that started it
+     * @param cluster the id of the member's cluster; empty if it is not bootstrapped yet
+     * @param members the number of members of that cluster
+     * @param oldest the address of the node that started that cluster
      */
     public static boolean isBetter(Announcement other, String cluster, int members, String oldest) {
         if (other.members() == 0 || !(cluster.isEmpty() || cluster.equals(other.cluster()))) {

@@ -9,9 +9,10 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What the nodes have measured, at one point in time. Nodes that did not respond are missing. Immutable.
+ * The disk usage and the load that the nodes have measured, at one point in time. Nodes that did not respond are
+ * missing. Immutable.
  *
- * @param withIdleCore the nodes that could run another busy partition
+ * @param withIdleCore the nodes with enough idle CPU to run another busy partition
  */
 public record ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> partitions, Set<NodeId> withIdleCore) {
     public static final ClusterUsage UNKNOWN = new ClusterUsage(DiskCapacity.UNLIMITED, Map.of(), Set.of());
@@ -21,7 +22,7 @@ public record ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> 
         withIdleCore = Set.copyOf(withIdleCore);
     }
 
-    /** Empty if the partition was not measured since its last split. */
+    /** The size and load of a partition; empty if it has not been measured since its last split. */
     public Optional<PartitionUsage> of(PartitionInfo partition) {
         return Optional.ofNullable(partitions.get(partition.id()))
                 .filter(usage -> usage.slots().equals(partition.slots()));

@@ -27,11 +27,16 @@ import java.util.TreeSet;
  */
 final class MembershipAudit {
     /** The maximum number of partitions that are checked at the same time. */
-    static final int AT_ONCE = 200;
+    static final int MAX_CONCURRENT_CHECKS = 200;
     /** A partition that sends no report for this long goes to the back of the queue. */
     private static final long TIMEOUT_NANOS = 5_000_000_000L;
 
-    /** @param replicas the replicas at {@code epoch}; a report only counts if they are still the same */
+    /**
+     * A check of one partition that is waiting for a report.
+     *
+     * @param replicas the partition's replicas in topology epoch {@code epoch}. If they change, the check starts over,
+     *     because a report from an older epoch proves nothing
+     */
     private record Check(List<ReplicaInfo> replicas, Epoch epoch, long sinceNanos) {}
 
     private final Set<PartitionId> waiting = new LinkedHashSet<>();
@@ -45,19 +50,22 @@ final class MembershipAudit {
         return inProgress.keySet();
     }
 
-    /** Whether the group is known to have the members that the topology lists. */
+    /** Whether the partition's Raft group is known to have the members that the topology lists. */
     boolean hasPassed(PartitionId id) {
         return !waiting.contains(id) && !inProgress.containsKey(id) && !moving.contains(id);
     }
 
-    /** Learners that are voters in their groups. */
+    /**
+     * The replicas that the last {@link #decide} found to be voters in their Raft groups, although the topology lists
+     * them as learners.
+     */
     List<Preference> promoted() {
         return promoted;
     }
 
     /**
-     * Moves that remove the replicas that are missing from their groups; at most one for each partition. Their
-     * replacements are planned separately.
+     * Moves that remove from the topology the replicas that the last {@link #decide} found missing from their Raft
+     * groups; at most one for each partition. The replacements for these replicas are planned separately.
      */
     List<PlannedMove> missing() {
         return missing;
@@ -76,7 +84,7 @@ final class MembershipAudit {
         moving.stream().filter(partition -> !nowMoving.contains(partition)).forEach(waiting::add);
         moving = nowMoving;
         requeueSilent(now.nowNanos());
-        while (inProgress.size() < AT_ONCE && !waiting.isEmpty()) {
+        while (inProgress.size() < MAX_CONCURRENT_CHECKS && !waiting.isEmpty()) {
             PartitionId next = waiting.iterator().next();
             waiting.remove(next);
             topology.partition(next)
@@ -113,22 +121,22 @@ final class MembershipAudit {
                 && report.serving()
                 && !report.transferring()
                 && report.settled()
-                && isRight(partition, report, now)) {
+                && auditMembers(partition, report, now)) {
             inProgress.remove(id);
         }
     }
 
-    /** The order of preference does not matter. */
+    /** Whether two lists have the same replicas in the same roles. The order of preference does not matter. */
     private static boolean sameMembers(List<ReplicaInfo> a, List<ReplicaInfo> b) {
         return a.size() == b.size() && a.containsAll(b);
     }
 
-    private boolean isRight(PartitionInfo partition, PartitionReport report, ReconcileContext now) {
+    private boolean auditMembers(PartitionInfo partition, PartitionReport report, ReconcileContext now) {
         Membership members = report.membership();
         Optional<NodeId> unlisted =
                 members.all().stream().filter(node -> !partition.isHeldBy(node)).findFirst();
         if (unlisted.isPresent()) {
-            expel(unlisted.get(), partition, report, now);
+            removeUnlistedMember(unlisted.get(), partition, report, now);
             return false;
         }
         Optional<ReplicaInfo> absent = partition.replicas().stream()
@@ -141,8 +149,11 @@ final class MembershipAudit {
         return absent.isEmpty() && voting.isEmpty();
     }
 
-    /** Removes a member of the group that has no replica in the topology. */
-    private static void expel(NodeId unlisted, PartitionInfo partition, PartitionReport report, ReconcileContext now) {
+    /**
+     * Removes a member of the Raft group that has no replica in the topology. If that member is the primary, it is
+     * first told to transfer its role to another voter.
+     */
+    private static void removeUnlistedMember(NodeId unlisted, PartitionInfo partition, PartitionReport report, ReconcileContext now) {
         if (!unlisted.equals(report.primary())) {
             if (MoveSteps.remove(unlisted, report) instanceof MoveSteps.Next.Tell tell) {
                 now.submit(tell.command());

@@ -35,7 +35,7 @@ import java.util.stream.Stream;
  * space is low, the plan is also recomputed periodically. Not thread-safe.
  */
 final class MoveBacklog {
-    /** The maximum number of plans in a row if only the preferred primaries change between them. */
+    /** The maximum number of consecutive plans when nothing but the preferred primaries changes between them. */
     private static final int MAX_ROUNDS = 3;
 
     private final BiFunction<Topology, Planner.Conditions, Planner.Plan> planner;
@@ -54,7 +54,9 @@ final class MoveBacklog {
             long lastCancelled,
             List<NodeId> followed) {}
 
-    /** The number of moves that have started and that are in progress. */
+    /**
+     * The number of moves that have ever begun, and the number in progress. It changes whenever a move begins or ends.
+     */
     private record Progress(long begun, int inProgress) {}
 
     private PlanInputs planInputs;
@@ -88,7 +90,8 @@ final class MoveBacklog {
         waiting.removeIf(planned -> inProgress.containsKey(planned.partition()) || !fits(planned, topology));
         var budget = new DiskBudget(now.capacity(), topology);
         boolean isNew = !present.equals(planInputs) || !progress(topology).equals(plannedAt);
-        // The plan counts as exhausted even if moves still wait for a node, so that they do not delay other partitions.
+        // The plan counts as exhausted even if some of its moves still wait for a node or for disk space, so that these
+        // moves do not delay those of other partitions.
         boolean isExhausted =
                 waiting.stream().noneMatch(planned -> canBegin(planned, topology, times) && budget.fits(planned))
                         && (isNew || arePreferencesGiven && preferenceRounds > 0 && preferenceRounds < MAX_ROUNDS);
@@ -98,7 +101,7 @@ final class MoveBacklog {
             plannedAt = progress(topology);
             replan(now);
             arePreferencesGiven = false;
-        } else if (now.nowNanos() - plannedAtNanos >= Reconciler.TURN_NANOS
+        } else if (now.nowNanos() - plannedAtNanos >= Reconciler.RECHECK_INTERVAL_NANOS
                 && !(plan.shortages().isEmpty() && waiting.stream().allMatch(budget::fits))) {
             // Replan periodically, because changes in free space do not raise an event.
             replan(now);
@@ -121,7 +124,10 @@ final class MoveBacklog {
         return topology.partitions().stream().mapToInt(what).sum();
     }
 
-    /** The preferred and the actual primary of {@code default}, if there are numbered databases that follow them. */
+    /**
+     * The nodes of the preferred and the actual primary of the table {@code default}, which the primaries of Redis's
+     * databases 1 to 15 follow. Empty if none of these databases has a table.
+     */
     private static List<NodeId> followed(Topology topology) {
         if (NumberedDatabases.TABLES.stream().skip(1).allMatch(table -> topology.partition(table, 0)
                 .isEmpty())) {
@@ -155,8 +161,8 @@ final class MoveBacklog {
     }
 
     /**
-     * Partitions that should prefer another primary. Each plan returns them once. If the new primary is not a voter
-     * yet, the end of its move leads to another plan.
+     * Returns the plan's changes of preferred primaries, only once for each plan. A change is left out if its node is
+     * not a voter yet; the end of the move that adds the voter leads to another plan.
      */
     List<Preference> takePreferences(Topology topology) {
         if (arePreferencesGiven) {
@@ -187,8 +193,9 @@ final class MoveBacklog {
     }
 
     /**
-     * The moves that may start now, the most urgent first, within the limits. Moves of groups without a majority do not
-     * count towards the limits, because they cannot continue. No move starts in such a group.
+     * The moves that may start now, the most urgent first, within the limits on concurrent moves. Moves of partitions
+     * without a majority do not count towards the limits, because they cannot continue. No move starts in such a
+     * partition.
      */
     List<PlannedMove> begin(ReconcileContext now) {
         Topology topology = now.topology();
@@ -226,7 +233,7 @@ final class MoveBacklog {
 
     private static boolean canBegin(PlannedMove planned, Topology topology, NodeUptimes times) {
         PartitionInfo partition = topology.partition(planned.partition()).orElseThrow();
-        boolean isTargetThere = planned.to().map(times::isUp).orElse(true);
+        boolean isTargetUp = planned.to().map(times::isUp).orElse(true);
         // Do not remove a voter that is up, without a replacement, while another voter is down.
         boolean isSpare = planned.to().isPresent()
                 || partition.voters().stream()
@@ -238,6 +245,6 @@ final class MoveBacklog {
         boolean awaitsSplit = topology.splitting().containsKey(partition.id())
                 || planned.cause() == MOVE_CAUSE_BALANCE
                         && topology.table(partition.id().table()).orElseThrow().awaitsSplits();
-        return isTargetThere && isSpare && !partition.recovering() && !awaitsSplit && times.isMajorityUp(partition);
+        return isTargetUp && isSpare && !partition.recovering() && !awaitsSplit && times.isMajorityUp(partition);
     }
 }

@@ -28,20 +28,22 @@ final class MoveDriver {
     private final Reconciler.Settings settings;
 
     /**
-     * The epoch in which a move was first seen in its current state. Reports from nodes with older epochs are ignored.
+     * A move, and the topology epoch in which it was first seen in its current state. A report from a node that knew
+     * only an older epoch is ignored.
      */
     private record Seen(Move move, Epoch epoch) {}
 
     /**
      * A learner that has installed its snapshot but still lags.
      *
-     * @param progressNanos when it was first seen at {@code match}
+     * @param progressNanos when the learner's match index was first seen at {@code match}, that is, when it last made
+     *     progress
      */
     private record Lag(long sinceNanos, LogIndex match, long progressNanos) {}
 
     private final Map<Long, Seen> seen = new HashMap<>();
     private final Map<Long, Lag> lags = new HashMap<>();
-    /** The reasons for which this orchestrator has cancelled moves. */
+    /** By move id: the reason why this orchestrator has cancelled the move. */
     private final Map<Long, String> cancelReasons = new HashMap<>();
 
     private List<MoveEnd> ends = new ArrayList<>();
@@ -89,7 +91,7 @@ final class MoveDriver {
                         ? last
                         : new Seen(move, now.topology().epoch()));
         PartitionReport latest = now.report(move.partition());
-        // A forced recovery would undo any change of the members.
+        // Take no steps during a forced recovery, which would undo any membership change.
         PartitionReport report =
                 latest == null || present.epoch.isNewerThan(latest.epoch()) || partition.recovering() ? null : latest;
         String reasonToCancel = move.cancelling() ? "" : reasonToCancel(move, partition, now);
@@ -102,8 +104,9 @@ final class MoveDriver {
     }
 
     /**
-     * Whether a learner has become a voter and the topology does not know it yet. The topology must know it before
-     * another voter is removed.
+     * Whether the move's learner has become a voter in the Raft group while the topology still lists it as a learner.
+     * If so, it is added to {@link #promoted()}: the topology must record the promotion before another voter is
+     * removed.
      */
     private boolean isNewlyPromoted(Move move, PartitionInfo partition, PartitionReport report) {
         boolean isNewlyPromoted = report.serving()
@@ -134,21 +137,21 @@ final class MoveDriver {
                 // As a voter, the new replica would make the partition reject writes.
                 return "node " + to + " has run out of disk space";
             }
-            return times.awayFor(to) > settings.targetTimeoutNanos() ? isAway(to) : "";
+            return times.unreachableFor(to) > settings.targetTimeoutNanos() ? unreachableReason(to) : "";
         }
         // The removal of a surplus replica must not delay the repair of lost ones.
         boolean isManual = move.cause() == MOVE_CAUSE_MANUAL;
-        boolean isThere = move.from()
+        boolean isSourceVoterUp = move.from()
                 .filter(from -> times.isUp(from) && partition.voters().contains(from))
                 .isPresent();
         return partition.voters().stream()
-                .filter(voter -> !isManual && isThere && times.awayFor(voter) > settings.targetTimeoutNanos())
+                .filter(voter -> !isManual && isSourceVoterUp && times.unreachableFor(voter) > settings.targetTimeoutNanos())
                 .findFirst()
-                .map(MoveDriver::isAway)
+                .map(MoveDriver::unreachableReason)
                 .orElse("");
     }
 
-    private static String isAway(NodeId node) {
+    private static String unreachableReason(NodeId node) {
         return "node " + node + " has been away for too long";
     }
 
@@ -160,11 +163,11 @@ final class MoveDriver {
         if (next instanceof MoveSteps.Next.End over) {
             ends.add(explained(move, over.end(), now.times()));
         } else if (next instanceof MoveSteps.Next.Tell tell) {
-            boolean isFutile = tell.command() instanceof ReplicaCommand.AddLearner add
+            boolean isTargetDown = tell.command() instanceof ReplicaCommand.AddLearner add
                     && !move.cancelling()
                     && move.to().equals(Optional.of(add.learner()))
                     && !now.times().isUp(add.learner());
-            if (!isFutile) {
+            if (!isTargetDown) {
                 now.submit(tell.command());
             }
         }
@@ -172,8 +175,9 @@ final class MoveDriver {
     }
 
     /**
-     * A move that waits for a voter that is lost for good would block that voter's repair for ever. So the voter leaves the
-     * group now, and the topology after the move ({@link MembershipAudit}).
+     * The step that removes an unreachable voter on a lost node from the Raft group; empty if there is no such voter. A
+     * move that waits for such a voter would wait forever, and block the voter's repair. So the voter is removed from
+     * the group now, and from the topology after the move, by {@link MembershipAudit}.
      */
     private static Optional<MoveSteps.Next> withoutLostVoter(PartitionReport report, ReconcileContext now) {
         return report.membership().voters().stream()
@@ -193,13 +197,13 @@ final class MoveDriver {
                 ? cancelReasons.get(move.id())
                 : move.to()
                         .filter(to -> !times.isUp(to))
-                        .map(MoveDriver::isAway)
+                        .map(MoveDriver::unreachableReason)
                         .orElse("");
         return why.isEmpty() ? end : new MoveEnd(end.id(), Outcome.FAILED, why);
     }
 
     private void slowDown(Move move, PartitionReport report, ReconcileContext now) {
-        // A replica that stays a learner may be far away, and must never slow a write.
+        // Throttle only for a future voter. A replica that stays a learner may be far away, and must never slow writes.
         boolean isLagging = report.serving()
                 && !move.cancelling()
                 && move.role() == ReplicaInfo.Role.VOTER

@@ -30,9 +30,10 @@ import java.util.Optional;
  * A replica is removed only when its successor has the data and can be reached. A voter is removed only if a majority
  * of the remaining voters are working. A new replica that should remain a learner is never promoted.
  *
- * <p>A voter becomes a learner in two changes: it leaves the group, and is added again. The topology lists it all the time,
- * so it keeps its data. A single change would reach the voter before it is committed. The voter could then have the longest
- * log without being a candidate, and block elections.
+ * <p>A voter is demoted to a learner in two membership changes: it is removed from the group, and added again as a
+ * learner. The topology lists the replica throughout, so it keeps its data. A single change would reach the voter
+ * before the change is committed. The replica could then have the longest log without being able to stand for election,
+ * and so block elections.
  *
  * <p>Two orchestrators may work at the same time, and commands may arrive late. So the primary's node checks each
  * command against its own topology ({@link #allows}), and rejects commands for finished moves.
@@ -41,7 +42,7 @@ public final class MoveSteps {
     /** A voter that lacks at most this many entries can take over as primary almost immediately. */
     static final int CLOSE_ENTRIES = 64;
 
-    /** The next step would leave the group without a working majority. */
+    /** The wait that is returned when the next membership change would leave the group without a working majority. */
     static final Next NO_MAJORITY = new Next.Wait("waiting for a majority");
 
     private MoveSteps() {}
@@ -81,12 +82,12 @@ public final class MoveSteps {
     public static boolean canBeCancelled(Move move, PartitionReport report) {
         boolean isPrimary = move.to().filter(report.primary()::equals).isPresent();
         Membership members = report.membership();
-        boolean isOut =
+        boolean hasOldReplicaLeft =
                 move.from().filter(from -> !hasFormerRole(from, move, members)).isPresent();
-        boolean isIn = move.to()
+        boolean hasNewReplicaJoined = move.to()
                 .map(to -> members.isVoter(to) || move.role() == ReplicaInfo.Role.LEARNER && members.contains(to))
                 .orElse(true);
-        return !isPrimary && !(isOut && isIn);
+        return !isPrimary && !(hasOldReplicaLeft && hasNewReplicaJoined);
     }
 
     private static boolean hasFormerRole(NodeId from, Move move, Membership members) {
@@ -161,9 +162,9 @@ public final class MoveSteps {
     }
 
     /**
-     * Whether the old replica may be removed now. If it has a successor, the successor must work. Otherwise all
-     * remaining voters must work, unless an administrator requested the removal, or the old replica is a learner or
-     * does not work itself.
+     * Whether the old replica may be removed now. If it has a successor, the successor must be working
+     * ({@link PartitionReport#isWorking}). Otherwise all remaining voters must be working, unless an administrator
+     * requested the removal, or the old replica is a learner or is not working itself.
      */
     private static boolean mayBeRemoved(Move move, PartitionReport report) {
         if (move.to().isPresent()) {
@@ -200,7 +201,10 @@ public final class MoveSteps {
                 .orElseGet(() -> new Next.Wait("waiting for a voter that can take over"));
     }
 
-    /** Whether a voter can take over: it is not the primary, can be reached and lacks only a few entries. */
+    /**
+     * Whether a node can take over as primary now: it is a voter other than the primary, can be reached, and lacks only
+     * a few entries.
+     */
     static boolean canTakeOver(NodeId node, PartitionReport report) {
         GroupStatus.Peer peer = report.peers().get(node);
         return report.membership().isVoter(node)
@@ -211,7 +215,10 @@ public final class MoveSteps {
                 && peer.match().plus(CLOSE_ENTRIES).compareTo(report.last()) >= 0;
     }
 
-    /** Removes a member that is not the primary. */
+    /**
+     * The step that removes a member other than the primary; {@link #NO_MAJORITY} if the remaining voters would have no
+     * working majority.
+     */
     static Next remove(NodeId member, PartitionReport report) {
         Membership left = report.membership().without(member);
         return report.hasMajorityOf(left)
@@ -259,7 +266,10 @@ public final class MoveSteps {
         return move != null && !move.cancelling() && move.to().equals(Optional.of(learner));
     }
 
-    /** Whether the move takes the vote from a replica that stays, or does so if it is cancelled. */
+    /**
+     * Whether the node's replica is added back to the group as a learner by this move: the move demotes it, or promotes
+     * it and may be rolled back.
+     */
     private static boolean endsAsLearner(NodeId node, Move move) {
         return move != null
                 && (move.demotes() && move.from().equals(Optional.of(node))

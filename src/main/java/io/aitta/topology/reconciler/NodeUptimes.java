@@ -17,47 +17,51 @@ import java.util.Set;
  */
 final class NodeUptimes {
     private final Map<NodeId, Long> healthySince = new HashMap<>();
-    private final Map<NodeId, Long> awaySince = new HashMap<>();
+    private final Map<NodeId, Long> unreachableSince = new HashMap<>();
     private Set<NodeId> up = Set.of();
     private Set<NodeId> lost = Set.of();
     private long nowNanos;
 
-    /** @return the nodes that are back, and whose replicas may have been rebuilt elsewhere */
+    /**
+     * Updates the timers with the current state of the nodes.
+     *
+     * @return the nodes that have just come back, and whose replicas may have been rebuilt elsewhere in the meantime
+     */
     Set<NodeId> update(Topology topology, Set<NodeId> reachable, Set<NodeId> unhealthy, long now, long lostAfterNanos) {
         nowNanos = now;
         var present = new HashSet<NodeId>();
         var gone = new HashSet<NodeId>();
         var known = new HashSet<NodeId>();
-        var back = new HashSet<NodeId>();
+        var returned = new HashSet<NodeId>();
         for (NodeInfo node : topology.nodes()) {
             NodeId id = node.id();
             known.add(id);
             boolean isUp = reachable.contains(id);
             if (isUp) {
-                if (awaySince.remove(id) != null && (lost.contains(id) || isEmptied(node, topology))) {
-                    back.add(id);
+                if (unreachableSince.remove(id) != null && (lost.contains(id) || isEligibleButEmpty(node, topology))) {
+                    returned.add(id);
                 }
                 healthySince.compute(
                         id, (same, since) -> unhealthy.contains(id) ? null : Objects.requireNonNullElse(since, now));
                 present.add(id);
             } else {
                 healthySince.remove(id);
-                awaySince.putIfAbsent(id, now);
+                unreachableSince.putIfAbsent(id, now);
             }
-            if (node.lost() || awayFor(id) >= lostAfterNanos) {
+            if (node.lost() || unreachableFor(id) >= lostAfterNanos) {
                 gone.add(id);
             }
         }
         healthySince.keySet().retainAll(known);
-        awaySince.keySet().retainAll(known);
-        back.removeAll(gone);
+        unreachableSince.keySet().retainAll(known);
+        returned.removeAll(gone);
         up = Set.copyOf(present);
         lost = Set.copyOf(gone);
-        return back;
+        return returned;
     }
 
     /** Whether a node is eligible for replicas but has none. It may have been lost before this orchestrator started. */
-    private static boolean isEmptied(NodeInfo node, Topology topology) {
+    private static boolean isEligibleButEmpty(NodeInfo node, Topology topology) {
         return node.weight() > 0
                 && !node.draining()
                 && topology.partitionsOn(node.id()).isEmpty();
@@ -81,21 +85,24 @@ final class NodeUptimes {
         return healthySince.containsKey(node);
     }
 
-    /** How long the node has been up and healthy; 0 if it is unreachable or unhealthy. */
+    /** How long the node has been up and healthy, in nanoseconds; 0 if it is unreachable or unhealthy. */
     long healthyFor(NodeId node) {
         Long since = healthySince.get(node);
         return since == null ? 0 : nowNanos - since;
     }
 
-    /** How long the node has been unreachable; 0 if it is up. */
-    long awayFor(NodeId node) {
-        Long since = awaySince.get(node);
+    /** How long the node has been unreachable, in nanoseconds; 0 if it is up. */
+    long unreachableFor(NodeId node) {
+        Long since = unreachableSince.get(node);
         return since == null ? 0 : nowNanos - since;
     }
 
-    /** When the next missing node will count as lost; {@link Long#MAX_VALUE}: none will. */
+    /**
+     * The time in nanoseconds at which the next unreachable node will count as lost; {@link Long#MAX_VALUE} if there is
+     * no such node.
+     */
     long nextLossAt(long lostAfterNanos) {
-        return awaySince.entrySet().stream()
+        return unreachableSince.entrySet().stream()
                 .filter(away -> !lost.contains(away.getKey()))
                 .mapToLong(away -> away.getValue() + lostAfterNanos)
                 .min()

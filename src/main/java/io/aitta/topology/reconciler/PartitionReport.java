@@ -19,10 +19,10 @@ import java.util.Map;
  * @param transferring whether a primary transfer is in progress; writes are not accepted meanwhile
  * @param settled whether the last membership change is committed, so that another may start
  * @param slowedFor the learner for which writes are throttled; null if there is none
- * @param peers all other members, voters and learners
- * @param epoch the epoch of the topology that the primary's node knew when it started this report. From then on, the
- *     node rejects commands that this topology does not allow ({@link MoveSteps#allows}). Commands that it accepted
- *     before are included in the report, because the report waits behind them in the replica's queue
+ * @param peers the primary's view of each other member, whether voter or learner
+ * @param epoch the topology epoch that the primary's node knew when it started this report. From then on, the node
+ *     rejects commands that this topology does not allow ({@link MoveSteps#allows}). Commands that it accepted before
+ *     are included in the report, because the report waits behind them in the replica's queue
  */
 public record PartitionReport(
         PartitionId partition,
@@ -38,9 +38,10 @@ public record PartitionReport(
         Map<NodeId, Peer> peers,
         Epoch epoch) {
     /**
-     * A report by the replica itself, which does not know the epoch.
+     * Creates a report from the primary's Raft state. The replica does not know the topology epoch, so its node sets
+     * that afterwards with {@link #withEpoch}.
      *
-     * @param slowedFor null: none
+     * @param slowedFor the learner for which writes are throttled; null if there is none
      */
     public static PartitionReport of(
             PartitionId partition, NodeId primary, Status status, GroupStatus group, NodeId slowedFor) {
@@ -81,7 +82,7 @@ public record PartitionReport(
         return member.equals(primary) || peer != null && peer.reachable();
     }
 
-    /** Whether the member can take entries: it is the primary, or can be reached and needs no snapshot. */
+    /** Whether the member can append log entries now: it is the primary, or it can be reached and needs no snapshot. */
     boolean isWorking(NodeId member) {
         return member.equals(primary)
                 || isReachable(member) && !peers.get(member).needsSnapshot();

@@ -8,9 +8,11 @@ import java.util.Optional;
 /**
  * The size and write load of a partition, as its primary has measured them.
  *
- * @param slots that it owned then; a measurement from before a split says nothing about the halves
- * @param largestBucketBytes the part of {@code bytes} that no split can divide
- * @param busy the share of the last seconds, 0 to 1, in which its actor evaluated and applied writes
+ * @param slots the slots that the partition owned when it was measured. A measurement from before a split says nothing
+ *     about the two halves
+ * @param largestBucketBytes the size of the partition's largest bucket, which no split can divide
+ * @param busy the fraction of the last few seconds, 0 to 1, that the primary's actor spent evaluating and applying
+ *     writes
  */
 public record PartitionUsage(
         PartitionId partition,
@@ -20,10 +22,10 @@ public record PartitionUsage(
         double busy,
         Optional<HotSlot> hot) {
     /**
-     * A slot that gets most writes of a partition under load.
+     * A slot that gets most of the writes of a busy partition.
      *
-     * @param key the beginning of its most frequent key, which only administrators may see
-     * @param percent its share of the writes
+     * @param key a prefix of the slot's most frequently written key, which only administrators may see
+     * @param percent the slot's percentage of the partition's writes
      */
     public record HotSlot(int slot, ByteString key, int percent) {}
 }

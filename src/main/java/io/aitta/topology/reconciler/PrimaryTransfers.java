@@ -23,7 +23,7 @@ import java.util.Set;
  */
 final class PrimaryTransfers {
     /** An attempt that has not succeeded after this time counts as failed. */
-    static final long TRY_NANOS = 10_000_000_000L;
+    static final long ATTEMPT_TIMEOUT_NANOS = 10_000_000_000L;
 
     private static final Backoff BACKOFF_NANOS = new Backoff(5_000_000_000L, 320_000_000_000L);
 
@@ -43,12 +43,15 @@ final class PrimaryTransfers {
         this.settings = settings;
     }
 
-    /** The partitions whose reports are needed. */
+    /** The partitions with a transfer in progress, whose reports are needed. */
     Set<PartitionId> watched() {
         return inProgress.keySet();
     }
 
-    /** The latest time at which to check again. */
+    /**
+     * The latest time, in nanoseconds, at which {@link #decide} must be called again; {@link Long#MAX_VALUE} if there
+     * is no deadline.
+     */
     long nextAt() {
         return nextAt;
     }
@@ -86,7 +89,7 @@ final class PrimaryTransfers {
         inProgress.entrySet().removeIf(entry -> {
             Attempt attempt = entry.getValue();
             boolean isOther = !attempt.target.equals(wanted.get(entry.getKey()).target);
-            boolean hasFailed = now - attempt.sinceNanos >= TRY_NANOS;
+            boolean hasFailed = now - attempt.sinceNanos >= ATTEMPT_TIMEOUT_NANOS;
             if (hasFailed && !isOther) {
                 Pause last = paused.get(entry.getKey());
                 int failures = last != null && last.target.equals(attempt.target) ? last.failures + 1 : 1;
@@ -110,7 +113,8 @@ final class PrimaryTransfers {
             }
         }
         ready.sort((a, b) -> Boolean.compare(b.isUrgent, a.isUrgent));
-        // A finished transfer is watched until an epoch shows its primary, but the next one does not wait for that.
+        // A finished transfer is watched until the topology shows the new primary, but it no longer counts towards the
+        // limit, so that the next transfer need not wait for that.
         int unfinished = (int) inProgress.keySet().stream()
                 .filter(partition -> !isDone(wanted.get(partition), context))
                 .count();
@@ -152,7 +156,10 @@ final class PrimaryTransfers {
         return best.map(target -> new Wanted(partition, target, isUrgent));
     }
 
-    /** The first voter in the order of preference that is healthy and will stay, in the table's zones if possible. */
+    /**
+     * The voter that should be primary: the first in the order of preference that is healthy, is not on a draining
+     * node, and is not being moved away. Voters in the table's primary zones and voter zones come first.
+     */
     private static Optional<NodeId> best(PartitionInfo partition, Move move, ReconcileContext now) {
         return partition.voters().stream()
                 .filter(now.times()::isHealthy)

@@ -8,7 +8,7 @@ import java.util.Map;
 /**
  * The inputs of the reconciler, at one point in time.
  *
- * @param reports the newest reports; some partitions have none
+ * @param reports the newest report of each partition; some partitions have none
  * @param commands receives the commands for primaries
  */
 record ReconcileContext(
@@ -18,7 +18,7 @@ record ReconcileContext(
         Map<PartitionId, PartitionReport> reports,
         PendingCommands commands,
         long nowNanos) {
-    /** The last report on a partition; null if there is none, or if the topology knows a later primary. */
+    /** The last report on a partition; null if there is none, or if the topology knows a primary of a later term. */
     PartitionReport report(PartitionId partition) {
         var report = reports.get(partition);
         boolean isOutdated = report != null

@@ -46,9 +46,9 @@ public final class Reconciler {
      * @param maxMoves maximum moves in the cluster, at least 1
      * @param maxMovesPerNode maximum moves to or from one node, at least 1
      * @param maxTransfers maximum transfers of primaries in the cluster, at least 1
-     * @param repairAfterNanos time after which the replicas of a missing node are rebuilt elsewhere
+     * @param repairAfterNanos how long a node must be unreachable before its replicas are rebuilt elsewhere
      * @param returnAfterNanos how long a preferred primary must have been up before it gets its role back
-     * @param targetTimeoutNanos time after which a move to a missing node is cancelled
+     * @param targetTimeoutNanos how long the target node of a move must be unreachable before the move is cancelled
      * @param slowDownAfterNanos time after which writes are throttled if a learner with a complete snapshot has not
      *     caught up
      * @param balanceAutomatically whether new nodes, changed weights and splits start a rebalance
@@ -65,12 +65,14 @@ public final class Reconciler {
             SplitPolicy.Settings splits) {}
 
     /**
-     * @param writes commands for the topology in this order; one epoch may have several
+     * @param writes commands that change the topology, to be applied in this order. Several may be combined into one
+     *     epoch
      * @param commands commands for primaries
      * @param watch partitions whose reports are needed for the next call
      * @param planned number of moves that have not started
      * @param shortages the moves that are not planned for lack of disk space
-     * @param wakeAtNanos when to call again at the latest; {@link Long#MAX_VALUE}: no limit
+     * @param wakeAtNanos the latest time at which to call {@link Reconciler#decide} again; {@link Long#MAX_VALUE} if
+     *     there is no deadline
      */
     public record Actions(
             List<TopologyCommand> writes,
@@ -83,7 +85,7 @@ public final class Reconciler {
     /** The maximum interval between reports of watched partitions. */
     private static final long POLL_NANOS = 1_000_000_000L;
     /** The interval at which waiting moves are considered again. */
-    static final long TURN_NANOS = 5_000_000_000L;
+    static final long RECHECK_INTERVAL_NANOS = 5_000_000_000L;
 
     private final Settings settings;
     private final NodeUptimes times = new NodeUptimes();
@@ -95,12 +97,16 @@ public final class Reconciler {
     private final MembershipAudit audit = new MembershipAudit();
     private Optional<Topology> last = Optional.empty();
     /**
-     * Tables that are due only because the nodes changed, and must not be balanced. Empty if balancing is automatic.
+     * The tables that became due for balancing only because the nodes changed. With automatic balancing off, they must
+     * not be balanced. Always empty if balancing is automatic.
      */
     private final Set<String> dueByNodes = new HashSet<>();
 
-    /** The nodes that have returned after their replicas were rebuilt elsewhere, since commands were last written. */
-    private final Set<NodeId> back = new HashSet<>();
+    /**
+     * The nodes that have returned after their replicas were rebuilt elsewhere. They trigger a rebalance, and the set
+     * is cleared when the commands for the topology are next returned.
+     */
+    private final Set<NodeId> returnedNodes = new HashSet<>();
 
     /** Commands for the topology wait until this time ({@link EpochPacing}). Commands for primaries never wait. */
     private long writeAtNanos = Long.MIN_VALUE;
@@ -124,7 +130,7 @@ public final class Reconciler {
      *
      * @param up nodes that can be reached now, without those whose disks hang
      * @param unhealthy nodes that can be reached, but must not be given primaries
-     * @param usage measured after the last move has ended
+     * @param usage disk usage and load, which must have been measured after the last move ended
      * @param reports the newest report of each watched partition; some partitions may have none
      * @param nowNanos a monotonic clock
      * @param wallMillis Unix time in milliseconds, for display only
@@ -137,7 +143,7 @@ public final class Reconciler {
             Map<PartitionId, PartitionReport> reports,
             long nowNanos,
             long wallMillis) {
-        back.addAll(times.update(topology, up, unhealthy, nowNanos, settings.repairAfterNanos()));
+        returnedNodes.addAll(times.update(topology, up, unhealthy, nowNanos, settings.repairAfterNanos()));
         var now = new ReconcileContext(topology, times, usage.disks(), reports, commands, nowNanos);
         backlog.refresh(now);
         driver.decide(now);
@@ -165,7 +171,8 @@ public final class Reconciler {
             ReconcileContext now, Set<NodeId> up, ClusterUsage usage, List<PartitionId> recovered, long wallMillis) {
         Topology topology = now.topology();
         var writes = new ArrayList<TopologyCommand>();
-        // These two commands come first, because the others change the topology for which they were planned.
+        // BeginMoves and BeginSplits come first, because the other commands change the topology for which they were
+        // planned.
         List<PlannedMove> begun = new ArrayList<>(backlog.begin(now));
         begun.addAll(audit.missing());
         writes.addAll(commandFor(begun, moves -> new BeginMoves(topology, moves, wallMillis)));
@@ -182,11 +189,14 @@ public final class Reconciler {
         writes.addAll(forBalance(topology, up, splits));
         writes.addAll(removals(topology, up));
         last = Optional.of(topology);
-        back.clear();
+        returnedNodes.clear();
         return writes;
     }
 
-    /** The splits that may begin now. Those that are stuck without a majority do not count towards the limit. */
+    /**
+     * The splits that may begin now. Splits in progress that are stuck without a majority do not count towards the
+     * limit on concurrent splits.
+     */
     private List<PlannedSplit> splits(ReconcileContext now, ClusterUsage usage) {
         Topology topology = now.topology();
         long halves = topology.splitting().keySet().stream()
@@ -204,13 +214,14 @@ public final class Reconciler {
     }
 
     /** Returns one command for all the items, or no command if the list is empty. */
-    private static <T> List<TopologyCommand> commandFor(List<T> things, Function<List<T>, TopologyCommand> command) {
-        return things.isEmpty() ? List.of() : List.of(command.apply(things));
+    private static <T> List<TopologyCommand> commandFor(List<T> items, Function<List<T>, TopologyCommand> command) {
+        return items.isEmpty() ? List.of() : List.of(command.apply(items));
     }
 
     /**
-     * Primaries whose reports are newer than the topology. The topology must know them before their moves end. A
-     * removed replica may come back without its data, and must then ignore primaries of earlier terms.
+     * The primaries that have reported a newer term than the topology has. The topology must record them before a move
+     * of their partition ends: a removed replica may come back without its data, and must then ignore primaries of
+     * earlier terms.
      */
     private static List<TopologyCommand.PrimaryReport> primaries(ReconcileContext now) {
         return now.reports().values().stream()
@@ -226,7 +237,10 @@ public final class Reconciler {
                 .toList();
     }
 
-    /** Sends recovery commands until the reports of the primaries show them as done. */
+    /**
+     * Sends recovery commands to the survivors of each partition in forced recovery, until the partition's primary
+     * reports that the survivors are the only voters. Returns the partitions for which this is the case.
+     */
     private List<PartitionId> recover(ReconcileContext now) {
         var done = new ArrayList<PartitionId>();
         for (PartitionInfo partition : now.topology().partitions()) {
@@ -256,8 +270,9 @@ public final class Reconciler {
         var balanced = new HashSet<>(backlog.balanced(topology));
         splits.forEach(split -> balanced.remove(split.partition().table()));
         if (settings.balanceAutomatically()) {
-            // These nodes were lost, so their replicas were rebuilt elsewhere, and tables were placed without them.
-            if (!back.isEmpty()) {
+            // These nodes were lost, so their replicas were rebuilt elsewhere, and new tables were placed without them.
+            // Rebalance to give them their share again.
+            if (!returnedNodes.isEmpty()) {
                 writes.add(new ByAdmin(RebalanceRequest.getDefaultInstance(), up));
                 balanced.clear();
             }
@@ -322,6 +337,6 @@ public final class Reconciler {
         if (isWatching) {
             at = Math.min(at, now + POLL_NANOS);
         }
-        return backlog.size() > 0 || !backlog.shortages().isEmpty() ? Math.min(at, now + TURN_NANOS) : at;
+        return backlog.size() > 0 || !backlog.shortages().isEmpty() ? Math.min(at, now + RECHECK_INTERVAL_NANOS) : at;
     }
 }

@@ -6,8 +6,8 @@ import io.aitta.raft.Term;
 import java.util.List;
 
 /**
- * A command for a partition's primary. It is idempotent, and executed only while the node is primary in that term. The
- * next {@link PartitionReport} shows the result.
+ * A command for a partition's primary. It is idempotent, and executed only while {@link #primary} is the primary in
+ * {@link #term}. The next {@link PartitionReport} shows the result.
  */
 public sealed interface ReplicaCommand {
     PartitionId partition();

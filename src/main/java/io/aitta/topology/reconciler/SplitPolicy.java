@@ -19,8 +19,9 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * Decides which partitions should split. Every partition makes log entries smaller and so writes more expensive, and
- * none is ever merged. Therefore a split needs evidence that it helps. Deterministic; not thread-safe.
+ * Decides which partitions should split. Each additional partition spreads the writes over more and smaller log
+ * entries, which makes them more expensive, and partitions are never merged. Therefore a split needs evidence that it
+ * helps. Deterministic; not thread-safe.
  */
 public final class SplitPolicy {
     /** See {@code aitta.split} in reference.conf. */
@@ -33,10 +34,16 @@ public final class SplitPolicy {
             long intervalNanos,
             int maxConcurrent) {}
 
-    /** The balancer counts replicas, so with fewer partitions its rounding would leave the nodes uneven. */
+    /**
+     * The number of partitions per node at which a table is spread well enough. The balancer counts whole replicas, so
+     * with fewer partitions its rounding would leave the nodes unevenly loaded.
+     */
     private static final int PARTITIONS_PER_NODE = 2;
 
-    /** A split by size must be able to take this fraction of the threshold away from the largest bucket. */
+    /**
+     * A partition is split for its size only if more than {@code maxBytes} divided by this number (a quarter of the
+     * threshold) lies outside its largest bucket, which no split can divide.
+     */
     private static final int MIN_DIVISIBLE_FRACTION = 4;
 
     private record Owner(PartitionId partition, SlotRange slots) {}
@@ -84,7 +91,10 @@ public final class SplitPolicy {
         return splits;
     }
 
-    /** Only the widest partitions, so that the result does not depend on which of them have to wait. */
+    /**
+     * The next splits towards {@code goal} partitions. Only partitions of the greatest width are chosen, so that the
+     * final slot ranges do not depend on which splits had to wait.
+     */
     private static List<PlannedSplit> widest(List<PartitionInfo> partitions, int goal, String reason) {
         var next = partitions.stream()
                 .sorted(Comparator.comparing(PartitionInfo::slots, Halving.WIDEST_FIRST))
@@ -97,14 +107,20 @@ public final class SplitPolicy {
                 .toList();
     }
 
-    /** A power of two, so that the partitions are equally large. */
+    /**
+     * The number of partitions that a table should have to spread over this many nodes, as far as its size justifies.
+     * It is a power of two, so that the partitions are equally large, or 0 for a very small table.
+     */
     private int partitionsToSpread(List<PartitionUsage> table, int nodes) {
         long bytes = table.stream().mapToLong(SplitPolicy::divisibleBytes).sum();
         int enough = Math.min(KeyHash.BUCKETS, IntMath.ceilingPowerOfTwo(PARTITIONS_PER_NODE * nodes));
         return (int) Math.min(enough, Long.highestOneBit(bytes / settings.spreadBytes()));
     }
 
-    /** The size, discounted if one bucket has nearly all of it: splitting around a huge hash tag gains nothing. */
+    /**
+     * The partition's size, discounted if one bucket has nearly all of the data: splitting around a huge hash tag gains
+     * nothing.
+     */
     private static long divisibleBytes(PartitionUsage usage) {
         return Math.min(
                 usage.bytes(), MIN_DIVISIBLE_FRACTION * Math.max(0, usage.bytes() - usage.largestBucketBytes()));
@@ -119,7 +135,10 @@ public final class SplitPolicy {
                 .map(since -> "for its load");
     }
 
-    /** Remembers since when a second actor would have helped each partition, without interruption. */
+    /**
+     * Records since when each partition has been overloaded, without interruption, in a way that a split would relieve:
+     * it is too busy, has no hot slot, and some node has an idle core.
+     */
     private void trackLoad(ClusterUsage usage, List<NodeId> nodes, long nowNanos) {
         boolean hasIdleCore = nodes.stream().anyMatch(usage.withIdleCore()::contains);
         busySince = usage.partitions().values().stream()
@@ -130,7 +149,10 @@ public final class SplitPolicy {
                 .collect(Collectors.toMap(owner -> owner, owner -> busySince.getOrDefault(owner, nowNanos)));
     }
 
-    /** Why an operator should look at a partition that no automatic split will help; empty if all is well. */
+    /**
+     * A warning for operators about a partition that is too busy or too large, and that no automatic split will help;
+     * empty if all is well.
+     */
     public static Optional<String> advice(Settings settings, TableInfo table, PartitionUsage usage) {
         if (usage.hot().isPresent()) {
             return usage.hot()
@@ -138,7 +160,8 @@ public final class SplitPolicy {
                             + ", which no split can divide; 'aitta slow-log' shows the hot key");
         }
         if (!table.isSharded()) {
-            // Size alone is no reason to give up atomic requests on any keys: one partition may fill a whole disk.
+            // Size alone is no reason to shard the table, and so lose atomic requests on arbitrary keys: one partition
+            // may fill a whole disk.
             return table.isMeta() || usage.busy() < settings.maxBusy()
                     ? Optional.empty()
                     : Optional.of("is " + Math.round(100 * usage.busy()) + " % busy: the table outgrows its single"

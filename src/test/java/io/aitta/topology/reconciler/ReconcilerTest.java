@@ -313,7 +313,7 @@ class ReconcilerTest {
         decide();
         Actions waiting = decide();
         assertThat(waiting.shortages()).isEqualTo(shortages);
-        assertThat(waiting.wakeAtNanos()).isEqualTo(now + Reconciler.TURN_NANOS);
+        assertThat(waiting.wakeAtNanos()).isEqualTo(now + Reconciler.RECHECK_INTERVAL_NANOS);
         plan(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN));
         now = waiting.wakeAtNanos();
         assertThat(begun(decide())).hasSize(1);
@@ -445,7 +445,7 @@ class ReconcilerTest {
                 reconciler(new Reconciler.Settings(3, 2, 1, 600 * S, 0, 60 * S, 5 * S, true, SplitSettings.MANUAL));
         led("n2", 0, 1);
         assertThat(decide().commands()).containsExactly(transfer(0, "n2", "n1"));
-        now += PrimaryTransfers.TRY_NANOS;
+        now += PrimaryTransfers.ATTEMPT_TIMEOUT_NANOS;
         assertThat(decide().commands()).containsExactly(transfer(1, "n2", "n1"));
         led("n1", 1);
         assertThat(decide().commands()).isEmpty();

@@ -46,7 +46,7 @@ public final class AdminRules {
         add(type, (topology, request, now) -> rule.apply(topology, request));
     }
 
-    /** The requests that are commands. */
+    /** The types of the admin requests that have a rule, that is, those that change the topology. */
     public static Set<Class<? extends Message>> types() {
         return Collections.unmodifiableSet(ALL.rules.keySet());
     }
@@ -56,9 +56,10 @@ public final class AdminRules {
     }
 
     /**
-     * The rejection of a command that no topology would accept. Any node can report it without the orchestrator.
+     * Checks the fields of a command, and returns the rejection if the command is invalid whatever the topology. Any
+     * node can report such a rejection without the orchestrator.
      *
-     * @param topology may be stale, so other rejections are left out
+     * @param topology the node's own topology. It may be stale, so rejections that depend on it are not returned
      */
     public static Optional<Rejection> invalidField(Topology topology, Message command) {
         try {

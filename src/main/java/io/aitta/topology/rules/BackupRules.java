@@ -11,12 +11,14 @@ import io.aitta.topology.TopologyCommand.ByAdmin;
 final class BackupRules {
     private static final int MAX_LOCATION_LENGTH = 1_024;
 
-    /** The backup may have taken its time from another node. */
+    /** How far a backup's time may lie in the future, because the time may come from the clock of another node. */
     private static final long MAX_CLOCK_SKEW_MILLIS = 60_000;
 
     /**
-     * A continuous backup reports twice a minute. Each epoch goes to all nodes, and pushes another out of the history. At
-     * this rate, the history still covers a week, and the binlogs protect at most this much that is already shipped.
+     * The minimum interval at which the progress of a continuous backup is recorded in the topology. The backup reports
+     * twice a minute, but each topology epoch goes to all nodes, and pushes an older epoch out of the history. At this
+     * interval, the history still covers a week, and the binlogs retain at most this much extra time for changes that
+     * were already shipped.
      */
     private static final long CONTINUOUS_RECORD_MILLIS = 10 * 60_000;
 
@@ -47,7 +49,7 @@ final class BackupRules {
                 isInFuture(backup, now),
                 ErrorReason.BAD_OPTION,
                 "the backup's time is in the future; check the clocks of the nodes");
-        // A time that a wrong clock has left must not hide the backups that follow.
+        // If a wrong clock has given the last backup a time in the future, later backups must still replace it.
         boolean isOutdated = topology.lastBackup()
                 .filter(last -> !replaces(backup, last) && !isInFuture(last, now))
                 .isPresent();

@@ -36,45 +36,51 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The first topology of a cluster that is forced from surviving nodes: from one by {@code --force-new-cluster}, or from a
- * region by a failover. It is their last topology without the other nodes.
+ * The first topology of a cluster that is forced from surviving nodes: from one node by {@code --force-new-cluster}, or
+ * from a region by a failover. It is the survivors' last topology without the other nodes.
  *
  * <ul>
  *   <li>A partition whose voters have a majority among the survivors continues as it is.
  *   <li>Any other partition of which a survivor has data is in forced recovery, as after {@code aitta partition recover},
  *       on the survivor with the most complete log. The next best replica catches up from that log, and becomes a voter.
- *   <li>The rest is placed on {@link #LOST}, so that it rejects requests instead of looking empty, and the ids of the former
- *       nodes are free.
+ *   <li>All remaining partitions are placed on {@link #LOST}, so that they reject requests instead of looking empty,
+ *       and so that the ids of the former nodes can be reused.
  * </ul>
  *
- * @param sources for each partition with data on a survivor, the replica that has it
+ * @param sources for each partition with data on a survivor, the replica from which the partition continues
  */
 public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources) {
-    /** A placeholder for all lost nodes. It is removed with its last partition. */
+    /** A placeholder node that stands for all lost nodes. It is removed when it holds no more partitions. */
     public static final NodeId LOST = new NodeId("lost-disks");
 
-    /** Clients ignore older epochs than they have seen, and the survivors may have missed some. */
+    /**
+     * How far the topology epoch jumps. Clients ignore epochs older than the newest that they have seen, and that may
+     * be an epoch that the survivors have missed.
+     */
     static final long SKIPPED_EPOCHS = 1_000_000;
 
     /**
-     * What is left of a cluster.
+     * The surviving nodes of a cluster, and their data.
      *
      * @param last the newest topology that a survivor knows
-     * @param ends for each survivor, its replicas with data, and the children that their logs split off
+     * @param ends for each surviving node, the final state of each of its replicas that has data. This includes the
+     *     children of splits in the replicas' logs
      * @param contacts the cluster endpoints of former nodes that may be contacted
      */
     public record Survivors(Topology last, Map<NodeId, Map<PartitionId, ReplicaEnd>> ends, Set<String> contacts) {}
 
     /**
-     * The most complete replica with a partition's data.
+     * The surviving replica with the most complete copy of a partition's data.
      *
-     * @param partition the partition itself, or an ancestor which has missed the split and repeats it
-     * @param isComplete whether a majority of its voters has survived, so that no acknowledged write is lost
+     * @param partition the partition of that replica: the partition itself, or an ancestor whose replica has missed the
+     *     split and will repeat it
+     * @param isComplete whether a majority of the partition's voters has survived, so that no acknowledged write is
+     *     lost
      */
     public record Source(PartitionId partition, NodeId node, ReplicaEnd end, boolean isComplete) {}
 
     /**
-     * Like {@link #of}, with the voters in a region from now on.
+     * Like {@link #of}, but for a failover: it also makes {@code region} the place of the cluster's voters.
      *
      * @throws IllegalArgumentException if the survivors' replicas contradict their topology
      */
@@ -166,7 +172,10 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
                 .toList();
     }
 
-    /** Whether a group can elect a primary among survivors that the topology lists as its voters too. */
+    /**
+     * Whether the Raft group can still elect a primary: a majority of its voters have survived with their data,
+     * counting only those that the topology lists as voters too.
+     */
     private static boolean hasMajority(PartitionId id, Membership group, Survivors survivors) {
         return survivors
                 .last()
@@ -180,7 +189,11 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
                 .isPresent();
     }
 
-    /** A group that keeps its majority loses its other members later, because the topology no longer lists them. */
+    /**
+     * The partition as it is in the new cluster. Without a surviving majority, it is in forced recovery on the source's
+     * node. Otherwise it keeps its surviving replicas, and the Raft group removes the other members later, because the
+     * topology no longer lists them.
+     */
     private static PartitionInfo kept(PartitionInfo partition, Source source, Survivors survivors) {
         if (!source.isComplete() || partition.voters().stream().noneMatch(survivors.ends()::containsKey)) {
             return onlyOn(source.node(), partition);
@@ -193,8 +206,10 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
     }
 
     /**
-     * Spares a second survivor the snapshot. It is no voter at first, because it could be elected with its shorter log. A
-     * partition that has a split to complete or to repeat cannot move.
+     * For each partition in forced recovery, keeps the second best surviving replica as a learner and begins a move
+     * that promotes it, which saves a snapshot transfer. That replica is not a voter from the start, because it could
+     * be elected with its shorter log. Partitions that have a split to complete or to repeat are skipped, because they
+     * cannot move.
      */
     private static void promoteSecondReplicas(
             Topology last,
@@ -242,7 +257,10 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
                 .recovering(Set.of(node));
     }
 
-    /** It gets a term, because a child without one would count as an unfinished split, which keeps its parent from moving. */
+    /**
+     * Places a partition without a surviving replica on {@link #LOST}. The partition gets a term above 0, because a
+     * child without a term would count as an unfinished split, which keeps its parent from moving.
+     */
     private static PartitionInfo lost(PartitionInfo partition) {
         var term = new Term(Math.max(1, partition.term().value()));
         return onlyOn(LOST, partition).withRecovering(false).withPrimary(new Primary(term, LOST));
@@ -283,7 +301,11 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         }
     }
 
-    /** Partitions are numbered without gaps, so children that the survivor has never seen are made up. */
+    /**
+     * The first slot of the next child to add to a table whose replicas have seen more splits than the topology; empty
+     * if no child is missing. Partitions are numbered without gaps, so a child that no survivor has seen must be
+     * invented.
+     */
     private static Optional<Integer> firstSlotOfNextChild(
             List<PartitionInfo> partitions, TreeMap<Integer, SlotRange> slots) {
         if (slots.containsKey(partitions.size())) {
@@ -293,7 +315,8 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         var starts = Stream.concat(later.stream(), partitions.stream().map(PartitionInfo::slots))
                 .map(SlotRange::first)
                 .collect(Collectors.toSet());
-        // A snapshot has taken a replica past a split, without the child.
+        // Look for slots that a replica has lost to an unknown child. This happens if the replica was caught up past a
+        // split by a snapshot, and so never created the child.
         var departed = slots.values().stream()
                 .map(range -> range.last() + 1)
                 .filter(slot -> slot < KeyHash.SLOTS && !starts.contains(slot))
@@ -301,7 +324,8 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         if (departed.isPresent() || later.isEmpty()) {
             return departed;
         }
-        // Another partition has split before, and any one can take its place.
+        // A child with a higher number is known, so some other partition split earlier. It is not known which one, and
+        // any partition will do to fill the gap in the numbers.
         return Optional.of(partitions.stream()
                 .map(PartitionInfo::slots)
                 .filter(range -> Halving.buckets(range) > 1 && later.stream().noneMatch(range::overlaps))

@@ -89,10 +89,11 @@ final class MoveRules {
     }
 
     /**
-     * If the move changes the number of voters, the partition keeps the new number until SetTableReplicas, or until the
-     * move is cancelled. After a move of a learner, the partition keeps its learners until SetTableLearners.
+     * Begins a move that an administrator has requested. If the move changes the number of voters, the partition keeps
+     * the new number until the next SetTableReplicas command, or until the move is cancelled. After a move of a
+     * learner, the partition keeps its learners until the next SetTableLearners command.
      *
-     * @param learner the role of an added replica
+     * @param learner whether the new replica is a learner, if the move only adds a replica
      */
     private static TopologyBuilder beginManual(
             Topology topology,
@@ -155,7 +156,10 @@ final class MoveRules {
         });
     }
 
-    /** Rejects a move that the planner would undo at once. */
+    /**
+     * Rejects a move that puts an additional voter outside the table's voter zones, because the planner would undo it
+     * at once.
+     */
     private static void checkZone(Topology topology, PlannedMove move) {
         TableInfo table = topology.table(move.partition().table()).orElseThrow();
         Predicate<NodeId> isOutside = node -> !table.isVoterZone(topology.zoneOf(node));
@@ -241,12 +245,14 @@ final class MoveRules {
         return next;
     }
 
-    /** Whether a partition has and wants the same replicas in both topologies. Its primary does not matter. */
+    /**
+     * Whether a partition's current and wanted replicas are the same in both topologies. Its primary does not matter.
+     */
     private static boolean isUnchanged(PartitionId id, Topology basis, Topology now) {
         return placementOf(id, basis).equals(placementOf(id, now));
     }
 
-    /** All that a plan assumes about one partition; empty if it does not exist. */
+    /** The facts about a partition on which a plan depends, for comparison; empty if the partition does not exist. */
     private static Optional<List<Object>> placementOf(PartitionId id, Topology topology) {
         return topology.partition(id).map(partition -> {
             TableInfo table = topology.table(id.table()).orElseThrow();
@@ -282,7 +288,7 @@ final class MoveRules {
 
     /** @param evenIfPromoted also cancel if the new replica is already a voter */
     static TopologyBuilder cancel(Topology topology, long id, boolean evenIfPromoted) {
-        Move move = topology.moves().inProgress(id).orElseThrow(() -> isOver(topology.moves(), id));
+        Move move = topology.moves().inProgress(id).orElseThrow(() -> notInProgress(topology.moves(), id));
         if (move.cancelling()) {
             return topology.toBuilder();
         }
@@ -302,7 +308,7 @@ final class MoveRules {
         return next;
     }
 
-    private static Validation.Rejected isOver(Moves moves, long id) {
+    private static Validation.Rejected notInProgress(Moves moves, long id) {
         if (id <= 0 || id > moves.begun()) {
             return new Validation.Rejected(
                     ErrorReason.MOVE_NOT_FOUND,

@@ -107,10 +107,10 @@ final class NodeRules {
                 "node " + id + " cannot be replaced by itself; name another one");
         NodeInfo node = Validation.node(topology, id);
         replacement.ifPresent(other -> checkReplacement(topology, other, now.up()));
-        boolean somebody = topology.nodes().stream()
+        boolean hasOtherUsableNode = topology.nodes().stream()
                 .anyMatch(other -> !other.equals(node) && now.up().contains(other.id()) && other.takesReplicas());
         Validation.rejectIf(
-                !somebody,
+                !hasOtherUsableNode,
                 ErrorReason.NOT_ENOUGH_NODES,
                 "node " + id + " is the last one that can hold replicas; start another one first, or undrain"
                         + " one (it must be up and have a weight above 0)");
@@ -134,7 +134,8 @@ final class NodeRules {
     }
 
     /**
-     * The message for a drain that would leave replicas without a place. Replicas that had none before do not count.
+     * The error message for a drain that would leave replicas without a node to go to. Replicas that had no such node
+     * before the drain are not counted.
      */
     private static String unmovableMessage(NodeId drained, UnmovableReplicas unmovable) {
         String table = unmovable.table();
@@ -158,7 +159,10 @@ final class NodeRules {
         return overridden(topology, node, node.undrained());
     }
 
-    /** With {@code force}, a node that is down is declared lost, and removed when all its replicas are replaced. */
+    /**
+     * Removes a node that holds no replicas. With {@code force}, a node that is down and still holds replicas is
+     * declared lost, and is removed when all its replicas have been replaced.
+     */
     private static TopologyBuilder remove(Topology topology, RemoveNodeRequest remove, ByAdmin now) {
         NodeId id = Validation.nodeId(topology, "node", remove.getNode());
         NodeInfo node = Validation.node(topology, id);
@@ -191,8 +195,8 @@ final class NodeRules {
     }
 
     /**
-     * Registrations and this command are decided one after the other. So if a node is downgraded meanwhile, either the
-     * command or the node is rejected.
+     * Raises the cluster version. Node registrations and this command are decided one at a time, so a concurrent
+     * downgrade of a node is safe: either the command or the node's registration is rejected.
      */
     private static TopologyBuilder finalizeUpgrade(Topology topology, FinalizeUpgradeRequest request, ByAdmin now) {
         int version = request.getClusterVersion();

@@ -34,24 +34,24 @@ final class PrimaryRules {
     }
 
     /**
-     * Accepts reports of new primaries. Reports for unknown partitions, from other nodes or with old terms change
-     * nothing.
+     * Accepts reports of new primaries. A report is ignored if the partition is unknown, the node holds no replica of
+     * it, or the term is not newer than the recorded term.
      */
     static TopologyBuilder report(Topology topology, TopologyCommand.ReportPrimaries report) {
-        var news = new TreeMap<PartitionId, Primary>();
+        var newPrimaries = new TreeMap<PartitionId, Primary>();
         for (PrimaryReport reported : report.reports()) {
             PartitionInfo partition = topology.partition(reported.partition()).orElse(null);
             if (partition == null || !partition.isHeldBy(reported.primary().node())) {
                 continue;
             }
-            Primary rival = news.get(reported.partition());
+            Primary rival = newPrimaries.get(reported.partition());
             Term newest = rival != null ? rival.term() : partition.term();
             if (reported.primary().term().isNewerThan(newest)) {
-                news.put(reported.partition(), reported.primary());
+                newPrimaries.put(reported.partition(), reported.primary());
             }
         }
         var next = topology.toBuilder();
-        news.forEach((id, primary) -> {
+        newPrimaries.forEach((id, primary) -> {
             next.update(id, partition -> partition.withPrimary(primary));
             next.describe(
                     "node %s is primary of %s in term %d",
@@ -78,7 +78,10 @@ final class PrimaryRules {
         return next;
     }
 
-    /** Sets preferred primaries. If one of them is impossible, none is set. */
+    /**
+     * Sets preferred primaries. If any of the named nodes is not a voter of its partition, the whole command is
+     * rejected.
+     */
     static TopologyBuilder prefer(Topology topology, TopologyCommand.PreferPrimaries prefer) {
         // If a partition is named twice, the last preference counts.
         var asked = new TreeMap<PartitionId, NodeId>();
@@ -104,7 +107,10 @@ final class PrimaryRules {
         return next;
     }
 
-    /** The node that gets a request without survivors chooses one, by the logs that the replicas report. */
+    /**
+     * Starts the forced recovery of a partition. The request must name the survivors here. If the client named none,
+     * the node that received the request has already chosen one, by comparing the replicas' logs.
+     */
     private static TopologyBuilder recover(Topology topology, RecoverPartitionRequest recover, ByAdmin now) {
         List<NodeId> named = namedSurvivors(topology, recover);
         PartitionInfo partition = Validation.partition(topology, recover.getTable(), recover.getPartition());
@@ -120,7 +126,8 @@ final class PrimaryRules {
                 ErrorReason.NOT_A_REPLICA,
                 Validation.name(partition.id()) + " cannot be recovered without a survivor; name a node that is up: "
                         + namesOfUp(holders, now.up()));
-        // The learner of a move may or may not have become a voter, so the group may have lost either majority.
+        // The learner of a move in progress may or may not have become a voter. Recovery is allowed if the group has
+        // lost its majority in either case.
         var voters = new LinkedHashSet<>(partition.voters());
         Move move = topology.moves().byPartition().get(partition.id());
         if (move != null && move.role() == ReplicaInfo.Role.VOTER) {
@@ -141,7 +148,8 @@ final class PrimaryRules {
             String why = "the partition was recovered with " + Validation.names(survivors) + " alone";
             next.end(move, Move.Outcome.FAILED, why, now.nowMillis());
         }
-        // The survivors may not have applied a split yet. Then the child gets its members from the recovered parent.
+        // During a split, both halves are recovered. The survivors may not have applied the split yet, in which case
+        // the child gets its members from the recovered parent.
         Stream.of(partition.id(), topology.splitting().get(partition.id()))
                 .filter(Objects::nonNull)
                 .forEach(id -> next.update(id, lost -> lost.recovering(Set.copyOf(survivors)))

@@ -100,7 +100,10 @@ public final class RegionRules {
         zones.forEach(zone -> Validation.checkZone(field, zone));
     }
 
-    /** Rejects zones that would leave each write waiting for a voter elsewhere, or a partition without a place for its primary. */
+    /**
+     * Rejects a placement whose voter zones have too few nodes for a majority, so that each write would wait for a
+     * voter elsewhere. Also rejects one that could leave a partition without a voter in the primary zones.
+     */
     private static void checkNodes(Topology topology, TableInfo table, Set<NodeId> up) {
         if (table.voterZones().isEmpty()) {
             return;
@@ -141,7 +144,10 @@ public final class RegionRules {
                         + " replicas in all tables; ask for fewer learners, or drop a table");
     }
 
-    /** Like SetTableLearners, other learners replace those that were placed by hand. */
+    /**
+     * Stores a table's new placement, and marks the table as due for balancing. As with SetTableLearners, a change of
+     * the learner counts also overrides learners that were placed by hand.
+     */
     private static void put(Topology topology, TopologyBuilder next, TableInfo placed) {
         TableInfo before = topology.table(placed.name()).orElseThrow();
         if (placed.equals(before)) {
@@ -206,7 +212,10 @@ public final class RegionRules {
         return table.voterZones().stream().map(Zones::regionOf).collect(Collectors.toCollection(TreeSet::new));
     }
 
-    /** The table with its voters in a region. The learners that it had there go to the first region that its voters leave. */
+    /**
+     * Returns the table with its voters in {@code region}. The learners that the table had in that region go to the
+     * first of the regions that the voters leave.
+     */
     private static TableInfo movedTo(String region, TableInfo table) {
         if (regionsOf(table).equals(Set.of(region))) {
             return table;
@@ -228,7 +237,10 @@ public final class RegionRules {
 
     // ---- failing over -------------------------------------------------------------------------------------------
 
-    /** Why no topology would accept this request; empty if one might. */
+    /**
+     * Checks the fields of a failover request, and that the cluster version allows failovers. Returns the rejection;
+     * empty if the request is valid.
+     */
     public static Optional<Rejection> invalidField(Topology topology, FailOverRequest request) {
         return rejectionOf(() -> {
             checkRegion(request.getRegion());
@@ -247,11 +259,11 @@ public final class RegionRules {
     }
 
     /**
-     * Why the survivors must not replace the cluster; empty if they may. No orchestrator decides this, because it needs the
-     * majority that is lost.
+     * The reason why the survivors must not replace the cluster; empty if they may. This is not decided by the
+     * orchestrator, because the orchestrator needs the majority of {@code _meta} that is lost.
      *
      * @param survivors the nodes that would form the new cluster
-     * @param connected these, and any other node that may still be voting
+     * @param connected the survivors, and any other node that may still be voting
      */
     public static Optional<Rejection> obstacleToFailover(
             Topology topology, String region, Set<NodeId> survivors, Set<NodeId> connected) {
@@ -273,7 +285,10 @@ public final class RegionRules {
         });
     }
 
-    /** The topology in which a region has the voters of the cluster's tables, and of those whose own zones have no survivor. */
+    /**
+     * Returns the topology with the voters moved to {@code region}. This applies to the tables that follow the
+     * cluster's placement, and to the tables whose own voter zones have no survivor.
+     */
     static Topology failedOver(Topology topology, String region, Set<NodeId> survivors) {
         var next = topology.toBuilder();
         for (TableInfo table : topology.tables()) {

@@ -25,13 +25,13 @@ import java.util.stream.Collectors;
  *   <li>The former directory is marked as lost, and repair removes its replicas from their groups. That needs a majority
  *       of each group without it, so no acknowledged write is lost. If the former directory returns, it continues with
  *       the replicas that it still has.
- *   <li>When it holds no replica, it is removed, and cannot return.
- *   <li>When all nodes with replicas have that epoch on disk, the new directory is registered. Raft knows a member only by
- *       its node id. A voter with an older topology could therefore count a vote of the former process, if that is still
- *       running, for the new replica.
+ *   <li>When the former directory holds no more replicas, it is removed from the cluster, and cannot return.
+ *   <li>When all nodes with replicas have the topology epoch of that removal on disk, the new directory is registered.
+ *       The wait is needed because Raft knows a member only by its node id. If the former process is still running, a
+ *       voter with an older topology could count its vote as that of the new replica.
  * </ol>
  *
- * Until the second step, the other nodes ignore the new directory, and from then on the former one
+ * Until the second step, the other nodes ignore the new directory, and from then on they ignore the former directory
  * ({@link Topology#isFenced}).
  */
 public final class RejoinRules {
@@ -61,10 +61,10 @@ public final class RejoinRules {
     }
 
     /**
-     * The nodes with replicas that may still accept the removed data directory of a node id. Nodes that are lost are not
-     * waited for.
+     * The nodes that a rejoining node must wait for: those that hold replicas and may not know yet that the former data
+     * directory of {@code id} was removed, so that they might still accept it. Lost nodes are not waited for.
      *
-     * @param storedEpochs the newest epoch that each node is known to have on disk
+     * @param storedEpochs the newest topology epoch that each node is known to have on disk
      */
     public static Set<NodeId> uninformed(Topology topology, NodeId id, Map<NodeId, Long> storedEpochs) {
         long removedEpoch = topology.removed().stream()
@@ -81,8 +81,8 @@ public final class RejoinRules {
     }
 
     /**
-     * Why a node that is not registered with its data directory must wait, and what an operator can do. Empty if it need
-     * not.
+     * A message that says why a node with a new data directory cannot rejoin yet, and what an operator can do. Empty if
+     * nothing prevents the rejoin.
      *
      * @param up the nodes that can be reached
      */
@@ -121,7 +121,7 @@ public final class RejoinRules {
         return Optional.empty();
     }
 
-    /** The obstacle while {@code _meta} has no majority. */
+    /** The message for a node that cannot rejoin because {@code _meta} has no majority. */
     public static String withoutMeta(NodeId id) {
         return waits(
                 id,
@@ -129,7 +129,10 @@ public final class RejoinRules {
                         + " disks are lost, restart one surviving node with --force-new-cluster (docs/RECOVERY.md)");
     }
 
-    /** A partition that lacks a voter which this node can provide. A node that has rejoined is not ready until there is none. */
+    /**
+     * A partition that has fewer voters than it wants, and that could get one on this node; empty if there is none. A
+     * node that has rejoined does not report itself as ready while there is such a partition.
+     */
     public static Optional<PartitionId> awaitedReplica(Topology topology, NodeId id) {
         if (topology.node(id).filter(NodeInfo::takesReplicas).isEmpty()) {
             return Optional.empty();

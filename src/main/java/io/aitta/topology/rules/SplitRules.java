@@ -17,8 +17,8 @@ import java.util.OptionalLong;
 import java.util.stream.Stream;
 
 /**
- * Rules for splits. One epoch shrinks the parent and adds the child on the same nodes. The parent's primary does the
- * rest, so a split that has begun needs no orchestrator, and cannot be cancelled.
+ * Rules for splits. A single topology epoch shrinks the parent and adds the child on the same nodes. The parent's
+ * primary then carries out the split, so a split that has begun needs no orchestrator, and cannot be cancelled.
  */
 final class SplitRules {
     private SplitRules() {}

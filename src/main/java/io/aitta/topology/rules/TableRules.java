@@ -97,19 +97,22 @@ final class TableRules {
         checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
 
         var next = add(topology.toBuilder(), table, place(table, usable, placed));
-        // The placement does not know the zones of the primaries.
-        boolean isDue = isAnyAway(topology, now.up()) || !table.primaryZones().isEmpty();
+        // The initial placement ignores the primary zones, so a table that has them must be balanced.
+        boolean isDue = isAnyCarrierDown(topology, now.up()) || !table.primaryZones().isEmpty();
         return isDue ? setBalanceDue(next, List.of(table), true) : next;
     }
 
-    /** Uses nodes outside the table's voter zones only for the voters that do not fit into them. */
+    /**
+     * Chooses the nodes of each partition's voters. Nodes outside the table's voter zones are used only if the voter
+     * zones have too few nodes.
+     */
     private static List<List<NodeId>> place(TableInfo table, List<Placement.Candidate> usable, int replicas) {
         var byZone = usable.stream().collect(Collectors.partitioningBy(node -> table.isVoterZone(node.zone())));
-        int inside = Math.min(replicas, byZone.get(true).size());
+        int inVoterZones = Math.min(replicas, byZone.get(true).size());
         var places = new ArrayList<List<NodeId>>();
         IntStream.range(0, table.partitions()).forEach(partition -> places.add(new ArrayList<>()));
-        addVoters(places, byZone.get(true), inside);
-        addVoters(places, byZone.get(false), replicas - inside);
+        addVoters(places, byZone.get(true), inVoterZones);
+        addVoters(places, byZone.get(false), replicas - inVoterZones);
         return places;
     }
 
@@ -157,7 +160,10 @@ final class TableRules {
         return next;
     }
 
-    /** The limit of {@code max_value_bytes} is a setting, so the node that gets the request checks it. */
+    /**
+     * Validates table options. The upper limit of {@code max_value_bytes} is a node setting, so it is not checked here,
+     * but by the node that receives the request.
+     */
     private static void checkOptions(Topology topology, TableOptions options) {
         Validation.rejectField(
                 !options.getKeyspaceEvents().matches("[Ag$lshzxeKEtmdna]{0,64}"),
@@ -195,7 +201,10 @@ final class TableRules {
 
     // ---- numbers of replicas ------------------------------------------------------------------------------------
 
-    /** Also replaces the numbers of single partitions. */
+    /**
+     * Sets the number of voters of a table. This also clears the numbers that manual moves have set for individual
+     * partitions.
+     */
     private static TopologyBuilder setReplicas(Topology topology, SetTableReplicasRequest set, ByAdmin now) {
         Validation.checkTableName(set.getTable());
         checkReplicas("replicas", set.getReplicas(), 1, "");
@@ -264,19 +273,19 @@ final class TableRules {
                                 .noneMatch(node -> node.zone().equals(zone)),
                 ErrorReason.UPGRADE_NOT_FINALIZED,
                 Feature.REGIONS.notEnabled("the name of a region in place of a zone"));
-        long there = topology.nodes().stream()
+        long usableNodes = topology.nodes().stream()
                 .filter(NodeInfo::takesReplicas)
                 .filter(node -> Zones.covers(zone, node.zone()))
                 .count();
         Validation.rejectIf(
-                there < count,
+                usableNodes < count,
                 ErrorReason.NOT_ENOUGH_NODES,
                 count + " learner(s) of a partition need as many nodes in zone '" + zone
-                        + "'; usable nodes there (weight above 0, not being drained): " + there
+                        + "'; usable nodes there (weight above 0, not being drained): " + usableNodes
                         + "; start more nodes there or ask for fewer");
     }
 
-    /** @param more the end of the message */
+    /** @param more text to append to the error message */
     static void checkReplicas(String field, int count, int least, String more) {
         Validation.rejectField(
                 count < least || count > TopologyState.MAX_REPLICAS,
@@ -312,7 +321,7 @@ final class TableRules {
      * Whether a node that should carry replicas is unreachable. A table that is created now must be balanced when it is
      * back.
      */
-    private static boolean isAnyAway(Topology topology, Set<NodeId> up) {
+    private static boolean isAnyCarrierDown(Topology topology, Set<NodeId> up) {
         return topology.nodes().stream().anyMatch(node -> node.takesReplicas() && !up.contains(node.id()));
     }
 
@@ -363,7 +372,10 @@ final class TableRules {
         return node -> up.contains(node.id()) && node.takesReplicas();
     }
 
-    /** The node, with its number of replicas of ordinary tables. */
+    /**
+     * Describes a node for {@link Placement}, with its numbers of replicas and preferred primaries. Those of
+     * {@code _meta} are not counted.
+     */
     private static Placement.Candidate candidate(Topology topology, NodeInfo node) {
         List<PartitionInfo> held = topology.partitionsOn(node.id()).stream()
                 .filter(partition -> !partition.id().equals(PartitionId.META))

@@ -57,7 +57,7 @@ public final class TopologyState {
         return RULES.containsKey(kind);
     }
 
-    /** Decides what a command changes. The topology itself stays as it is. */
+    /** Decides what a command changes. The given topology is not modified. */
     public static Decision decide(Topology topology, TopologyCommand command) {
         try {
             TopologyBuilder next = RULES.get(command.getClass()).apply(topology, command);
@@ -70,7 +70,8 @@ public final class TopologyState {
     }
 
     /**
-     * Combines several commands into one epoch. Each is decided on the result of those before it.
+     * Combines several commands into one topology epoch. Each command is decided on the topology that results from the
+     * commands before it.
      *
      * @param onRejected called for each rejected command, which is left out
      */

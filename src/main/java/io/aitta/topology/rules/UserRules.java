@@ -19,8 +19,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The rules for users. Repeating a command that has created or changed a user changes nothing. Every token may read the
- * history, so its sentences have neither hashes nor grants.
+ * The rules for users. Repeating a command that has created or changed a user changes nothing. Any authenticated client
+ * may read the topology's history, so the sentences for the history contain neither token hashes nor grants.
  */
 final class UserRules {
     static final int MAX_GRANT_CHARACTERS = 1_024;
@@ -121,7 +121,10 @@ final class UserRules {
         return put(topology, user.build()).describe("user '%s' got a new token", before.getName());
     }
 
-    /** All tokens of a user that have not expired. None of them lasts beyond {@code endMillis}. */
+    /**
+     * The user's old tokens after a rotation: the current token, and the earlier ones that have not expired. All of
+     * them expire by {@code endMillis}, the end of the overlap.
+     */
     private static List<OldToken> oldTokens(User user, long nowMillis, long endMillis) {
         var tokens = new ArrayList<OldToken>();
         for (OldToken old : user.getOldTokensList()) {

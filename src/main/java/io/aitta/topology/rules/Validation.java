@@ -20,7 +20,7 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Validation shared by several rules. If one fails, it throws {@link Rejected}, which aborts the rule. */
+/** Checks that several rules share. A check that fails throws {@link Rejected}, which aborts the rule. */
 final class Validation {
     private static final Pattern ZONE = Pattern.compile("[A-Za-z0-9._-]{1,64}");
 
@@ -54,7 +54,12 @@ final class Validation {
 
     // ---- the fields of a request --------------------------------------------------------------------------------
 
-    /** @param wrong must not depend on the topology, because any node rejects such a request */
+    /**
+     * Rejects the request because of one of its fields.
+     *
+     * @param wrong whether the field is invalid. This must not depend on the topology, because any node may reject such
+     *     a request without asking the orchestrator
+     */
     static void rejectField(boolean wrong, ErrorReason reason, String field, String message) {
         if (wrong) {
             throw new Rejected(new Rejection(reason, message, Optional.of(field)));
@@ -62,10 +67,11 @@ final class Validation {
     }
 
     /**
-     * Like an invalid field, this is rejected by the node that receives the request: the orchestrator may run an older
-     * release, which could not decode the command, or would ignore the field.
+     * Rejects a request that needs a feature which the cluster version does not enable yet. Like an invalid field, this
+     * is rejected by the node that receives the request: the orchestrator may run an older release, which could not
+     * decode the command, or would ignore the field.
      *
-     * @param field the one that needs the feature; for a whole command, its name
+     * @param field the request field that needs the feature; if the whole command needs it, the command's name
      */
     static void requireFeature(Topology topology, Feature feature, String field) {
         rejectField(
@@ -75,7 +81,7 @@ final class Validation {
                 feature.notEnabled("'" + field + "'"));
     }
 
-    /** Accepts the names of system tables too. */
+    /** Checks the syntax of a table name. The names of system tables are accepted too. */
     static void checkTableName(String name) {
         rejectField(!Names.isTable(name), ErrorReason.BAD_TABLE_NAME, "table", Names.notATable(name));
     }
@@ -108,7 +114,9 @@ final class Validation {
                         + "; a name has 1 to 64 letters, digits, '-', '_' and '.'");
     }
 
-    /** Checks only the form of the id. The topology is for the message. */
+    /**
+     * Parses a node id. Only its syntax is checked; the topology serves to list the known nodes in the error message.
+     */
     static NodeId nodeId(Topology topology, String field, String id) {
         try {
             return new NodeId(id);
@@ -119,7 +127,10 @@ final class Validation {
         }
     }
 
-    /** Rejects an expected epoch that no topology can reach, because it exceeds the largest signed number. */
+    /**
+     * Returns the topology epoch that a request expects; empty if it gives none. Rejects an unsigned value above
+     * {@link Long#MAX_VALUE}, which no topology can reach.
+     */
     static OptionalLong expectedEpoch(Topology topology, boolean given, long epoch) {
         rejectField(
                 epoch < 0,
@@ -132,7 +143,7 @@ final class Validation {
 
     // ---- the topology -------------------------------------------------------------------------------------------
 
-    /** @param expected empty: any epoch */
+    /** @param expected the topology epoch that the request expects; empty if any epoch will do */
     static void requireEpoch(Topology topology, OptionalLong expected) {
         rejectIf(
                 expected.isPresent() && expected.getAsLong() != topology.epoch().value(),
@@ -146,7 +157,11 @@ final class Validation {
         return topology.table(name).orElseThrow();
     }
 
-    /** @param how the rejected action, for example "dropped" */
+    /**
+     * Returns a table, and rejects the request if it is a system table.
+     *
+     * @param how the forbidden action, for the error message; for example "dropped"
+     */
     static TableInfo ordinaryTable(Topology topology, String name, String how) {
         rejectIf(
                 name.startsWith("_"),
@@ -180,7 +195,7 @@ final class Validation {
         return topology.node(node).orElseThrow();
     }
 
-    /** @param name of a zone or a region, which must have a node */
+    /** Rejects the request unless some node is in the zone or region {@code name}. */
     static void requireZone(Topology topology, String name) {
         var zones = new TreeSet<String>();
         topology.nodes().forEach(node -> zones.add(node.zone()));
@@ -233,7 +248,7 @@ final class Validation {
                                 .toList()));
     }
 
-    /** For sentences: separated by commas; "none" if there are none. */
+    /** Lists node ids for a message, separated by commas; "none" if there are none. */
     static String names(Collection<NodeId> nodes) {
         return nodes.isEmpty() ? "none" : nodes.stream().map(NodeId::value).collect(Collectors.joining(", "));
     }

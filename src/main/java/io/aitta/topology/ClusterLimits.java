@@ -13,12 +13,15 @@ public final class ClusterLimits {
 
     public static final int MAX_USERS = 1_000;
 
-    /** The maximum size of all users, encoded. A user with one short grant has about 110 bytes. */
+    /** The maximum encoded size of all users together, in bytes. A user with one short grant takes about 110 bytes. */
     public static final int MAX_BYTES_OF_USERS = 256 << 10;
 
     private ClusterLimits() {}
 
-    /** Whether the cluster stays within its limits if the table, which may be a new one, is as given. */
+    /**
+     * Whether the cluster stays within its limits if {@code table} is added to {@code tables}, replacing any table of
+     * the same name.
+     */
     public static boolean allow(Collection<TableInfo> tables, TableInfo table) {
         var all = new ArrayList<>(tables);
         all.removeIf(other -> other.name().equals(table.name()));

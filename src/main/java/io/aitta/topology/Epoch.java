@@ -1,6 +1,9 @@
 package io.aitta.topology;
 
-/** The version of the topology: raised by one with every change; 0 is before the cluster was bootstrapped. */
+/**
+ * The topology epoch: the version of the topology, which increases with every change. Epoch 0 precedes the bootstrap of
+ * the cluster.
+ */
 public record Epoch(long value) implements Comparable<Epoch> {
     public static final Epoch ZERO = new Epoch(0);
 

@@ -1,10 +1,10 @@
 package io.aitta.topology;
 
 /**
- * Limits how often the orchestrator writes an epoch of its own accord. Each epoch sends the whole topology to every node,
- * so its cost is the product of the cluster's nodes and partitions. A large cluster therefore collects more changes in
- * each epoch. The limit applies separately to the reports of new primaries and to the reconciler, so that neither can
- * starve the other. Admin commands and registrations do not wait.
+ * Limits how often the orchestrator writes a new topology epoch on its own initiative. Each epoch sends the whole
+ * topology to every node, so its cost is proportional to the number of nodes times the number of partitions. A large
+ * cluster therefore collects more changes in each epoch. The limit applies separately to the reports of new primaries
+ * and to the reconciler, so that neither can starve the other. Admin commands and node registrations do not wait.
  */
 public final class EpochPacing {
     public static final long BYTES_PER_SECOND = 16 << 20;
@@ -14,7 +14,10 @@ public final class EpochPacing {
 
     private EpochPacing() {}
 
-    /** The minimum time between two epochs of this size, in nanoseconds; 0 in a small cluster. */
+    /**
+     * The minimum time between two epochs, in nanoseconds: the time to send this topology to every node at
+     * {@link #BYTES_PER_SECOND}. 0 in a small cluster.
+     */
     public static long intervalNanos(Topology topology) {
         long bytes =
                 (long) TopologyCodec.encode(topology).length * topology.nodes().size();

@@ -8,7 +8,10 @@ import java.util.TreeSet;
 
 /** Where partitions are split: in the middle, at a bucket boundary. Keys are hashed, so that halves the data too. */
 public final class Halving {
-    /** The order in which a table's partitions are split on request. */
+    /**
+     * The order in which a table's partitions are split to reach a requested partition count: the slot range with the
+     * most buckets first, and among equal ranges the one with the lowest slots.
+     */
     public static final Comparator<SlotRange> WIDEST_FIRST =
             Comparator.comparingInt(Halving::buckets).reversed().thenComparingInt(SlotRange::first);
 
@@ -26,7 +29,10 @@ public final class Halving {
         return new SlotRange((slots.firstBucket() + buckets(slots) / 2) * KeyHash.SLOTS_PER_BUCKET, slots.last());
     }
 
-    /** The ranges that result if these partitions are split until there are {@code wanted}, in the order of slots. */
+    /**
+     * The slot ranges that result from halving the widest of these partitions until there are {@code wanted} ranges,
+     * sorted by first slot.
+     */
     public static List<SlotRange> plan(List<PartitionInfo> partitions, int wanted) {
         var ranges = new TreeSet<>(WIDEST_FIRST);
         partitions.forEach(partition -> ranges.add(partition.slots()));

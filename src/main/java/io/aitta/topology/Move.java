@@ -21,7 +21,7 @@ import java.util.OptionalInt;
  * <p>While the move is in progress, the partition's replicas include both {@code to} and {@code from}.
  */
 public final class Move extends RecordView<MoveRecord> {
-    /** The last phases of a move. Their names are those of {@link MigrationPhase}. */
+    /** How a move ended. The constants have the names of the final phases in {@link MigrationPhase}. */
     public enum Outcome {
         DONE,
         /** The move was cancelled by an admin command. */
@@ -42,7 +42,7 @@ public final class Move extends RecordView<MoveRecord> {
         }
     }
 
-    /** @param id above 0 and unique in the cluster */
+    /** @param id the id of the new move; above 0 and unique in the cluster */
     public static Move begun(long id, PlannedMove plan, long nowMillis) {
         var record = MoveRecord.newBuilder().setTableEpoch(plan.partition().tableEpoch());
         record.getMigrationBuilder()
@@ -72,27 +72,33 @@ public final class Move extends RecordView<MoveRecord> {
                 message().getTable(), record.getTableEpoch(), message().getPartition());
     }
 
-    /** The node that gets a replica; present if {@link #from} is empty. */
+    /**
+     * The node that gets a replica; empty if the move only removes one. At least one of this and {@link #from} is
+     * present.
+     */
     public Optional<NodeId> to() {
         return to;
     }
 
-    /** The node that loses its replica. */
+    /** The node that loses its replica; empty if the move only adds one. */
     public Optional<NodeId> from() {
         return from;
     }
 
-    /** The final role of the new replica; meaningless if there is none. */
+    /** The role that the new replica has when the move is done; meaningless if the move only removes a replica. */
     public ReplicaInfo.Role role() {
         return message().getLearner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
     }
 
-    /** Whether {@link #to} had a learner before the move. It becomes a voter, and is a learner again after a cancellation. */
+    /**
+     * Whether the move promotes an existing learner on {@link #to} instead of creating a replica there. If the move is
+     * cancelled, that replica becomes a learner again.
+     */
     public boolean promotes() {
         return message().getPromotes();
     }
 
-    /** Whether the voter on {@link #from} keeps its data, and becomes a learner. */
+    /** Whether the voter on {@link #from} is demoted to a learner, keeping its data, instead of being deleted. */
     public boolean demotes() {
         return message().getDemotes();
     }
@@ -101,7 +107,10 @@ public final class Move extends RecordView<MoveRecord> {
         return message().getCause();
     }
 
-    /** Whether it is being cancelled: {@link #to} is removed, and {@link #from} stays. */
+    /**
+     * Whether the move is being rolled back: the replica on {@link #to} is removed (or becomes a learner again), and
+     * the replica on {@link #from} stays.
+     */
     public boolean cancelling() {
         return message().getPhase() == MigrationPhase.MIGRATION_PHASE_ROLLING_BACK;
     }
@@ -111,7 +120,10 @@ public final class Move extends RecordView<MoveRecord> {
         return Outcome.valueOf(ApiEnums.shortName(message().getPhase()));
     }
 
-    /** The {@link PartitionInfo#replicasWanted} to restore if the move is cancelled or fails. */
+    /**
+     * The {@link PartitionInfo#replicasWanted} to restore if the move is cancelled or fails; empty if there is nothing
+     * to restore, as for a move that did not change the number.
+     */
     public OptionalInt replicasBefore() {
         return record.hasReplicasBefore() ? OptionalInt.of(record.getReplicasBefore()) : OptionalInt.empty();
     }
@@ -139,9 +151,10 @@ public final class Move extends RecordView<MoveRecord> {
     }
 
     /**
-     * The partition after this move. The new replica gets the place of the old one in the order of preference.
+     * Returns the partition as it will be when this move has ended. The new replica takes the position of the old
+     * replica in the order of preference.
      *
-     * @param isDone whether the move was done, and not cancelled
+     * @param isDone true if the move completed, false if it was cancelled or failed
      */
     public PartitionInfo ended(PartitionInfo before, boolean isDone) {
         if (!isDone) {

@@ -26,7 +26,7 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         }
     }
 
-    /** A node of this release as it describes itself, without a Redis port. */
+    /** Creates the description with which a node of this release registers. It has no Redis endpoint yet. */
     public static NodeInfo unregistered(
             NodeId id,
             String incarnation,
@@ -58,41 +58,53 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return id;
     }
 
+    /** The unique id of the node's data directory. It tells a node that has lost its disk from its former self. */
     public String incarnation() {
         return record.getIncarnation();
     }
 
-    /** Nodes that are likely to fail together share a zone. */
+    /** The node's failure domain: nodes that are likely to fail together share a zone. */
     public String zone() {
         return message().getZone();
     }
 
-    /** Its share of replicas relative to others; 0: none. */
+    /**
+     * The node's share of replicas, relative to the weights of the other nodes. A node of weight 0 gets no replicas.
+     */
     public int weight() {
         return message().getWeight();
     }
 
-    /** Whether its replicas are moved elsewhere, and it gets no new ones. */
+    /** Whether the node is being drained: its replicas are moved to other nodes, and it gets no new ones. */
     public boolean draining() {
         return message().getDraining();
     }
 
-    /** Whether its replicas count as lost, because it {@link #isDeclaredLost} or {@link #hasLostDisk}. */
+    /** Whether the node's replicas count as lost: see {@link #isDeclaredLost} and {@link #hasLostDisk}. */
     public boolean lost() {
         return isDeclaredLost() || hasLostDisk();
     }
 
-    /** Whether an administrator has declared it lost for good. It is removed when all its replicas are replaced. */
+    /**
+     * Whether an administrator has declared the node permanently lost. The node is removed when all its replicas have
+     * been replaced.
+     */
     public boolean isDeclaredLost() {
         return message().getLost();
     }
 
-    /** Whether it has come back with another data directory than {@link #incarnation}, and waits to rejoin. */
+    /**
+     * Whether the node has come back with a data directory other than the one that {@link #incarnation} identifies, and
+     * is waiting to rejoin.
+     */
     public boolean hasLostDisk() {
         return record.getDiskLost();
     }
 
-    /** The node that should get its replicas, as far as the placement rules allow; only while draining. */
+    /**
+     * The node that should take over this draining node's replicas, as far as the placement rules allow. Empty if this
+     * node is not draining, or if no replacement was named.
+     */
     public Optional<NodeId> replacedBy() {
         return nodeOrNone(message().getReplacedBy());
     }
@@ -109,7 +121,7 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return with(next -> next.getNodeBuilder().setExternal(endpoints));
     }
 
-    /** The release with which it has last registered. */
+    /** The release that the node was running when it last registered. */
     public Release release() {
         return new Release(
                 message().getRelease(),
@@ -124,12 +136,12 @@ public final class NodeInfo extends RecordView<NodeRecord> {
                 .setMaxClusterVersion(release.maxVersion()));
     }
 
-    /** Overrides the node's own weight. */
+    /** Returns a copy with a weight set by an administrator, which overrides the node's configured weight. */
     public NodeInfo withWeight(int weight) {
         return with(next -> next.setWeightOverridden(true).getNodeBuilder().setWeight(weight));
     }
 
-    /** Overrides the node's own zone. */
+    /** Returns a copy with a zone set by an administrator, which overrides the node's configured zone. */
     public NodeInfo withZone(String zone) {
         return with(next -> next.setZoneOverridden(true).getNodeBuilder().setZone(zone));
     }
@@ -147,12 +159,14 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return with(next -> next.getNodeBuilder().setDraining(true).setLost(true));
     }
 
-    /** Neither draining nor lost. */
+    /** Returns a copy that is neither draining nor lost. */
     public NodeInfo reinstated() {
         return undrained().with(NodeRecord.Builder::clearDiskLost);
     }
 
-    /** Whether a process can be contacted for it. A placeholder for lost nodes has none. */
+    /**
+     * Whether the node has a cluster endpoint. The placeholder that stands for lost nodes in a forced cluster has none.
+     */
     public boolean hasAddress() {
         return !message().getClusterEndpoint().isEmpty();
     }
@@ -161,7 +175,11 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return with(next -> next.setDiskLost(true));
     }
 
-    /** With what administrators have set for {@code known}, which outlives a node's own settings. */
+    /**
+     * Returns a copy with the overrides that administrators have set on {@code known}, the node's existing entry in the
+     * topology: weight, zone, draining and declared lost. They take precedence over the node's configuration when it
+     * registers again.
+     */
     public NodeInfo withOverridesOf(NodeInfo known) {
         NodeInfo node = known.record.getWeightOverridden() ? withWeight(known.weight()) : this;
         node = known.record.getZoneOverridden() ? node.withZone(known.zone()) : node;

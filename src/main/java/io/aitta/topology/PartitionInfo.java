@@ -36,7 +36,7 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         }
     }
 
-    /** A new partition with all slots, and without a primary. */
+    /** Creates a partition that owns all slots, has {@code voters} as its initial voters, and has no primary yet. */
     public static PartitionInfo bootstrapped(PartitionId id, List<NodeId> voters) {
         var record = PartitionRecord.newBuilder().setTableEpoch(id.tableEpoch());
         record.getPartitionBuilder()
@@ -58,14 +58,15 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return new SlotRange(message().getFirstSlot(), message().getLastSlot());
     }
 
-    /** In order of election preference; at least one, no node twice. */
+    /** The voters and learners, in order of election preference. The list is never empty, and has no node twice. */
     public List<ReplicaInfo> replicas() {
         return replicas;
     }
 
     /**
-     * The first voters, in their order. Empty once one of them was removed: its node might come back without its data,
-     * and must not bootstrap the group again.
+     * The voters that bootstrap the partition's Raft group, in their original order. Empty once any of them was
+     * removed, because the removed voter's node might come back without its data, and must not bootstrap the group
+     * again.
      */
     public List<NodeId> initialVoters() {
         return record.getInitialVotersList().stream()
@@ -73,7 +74,10 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
                 .toList();
     }
 
-    /** The last reported primary, one of the replicas. It may have changed since. */
+    /**
+     * The primary that was last reported to the orchestrator; another replica may have been elected since. Empty if
+     * none was reported, or if the primary's replica was removed.
+     */
     public Optional<Primary> primary() {
         return record.hasPrimary()
                 ? Optional.of(
@@ -89,22 +93,32 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return new Term(message().getTerm());
     }
 
-    /** The number of voters, if an administrator has added or removed one; 0: as many as the table wants. */
+    /**
+     * The wanted number of voters of this partition, if an administrator has overridden the table's number by adding or
+     * removing a voter; 0 if the table's number applies.
+     */
     public int replicasWanted() {
         return message().getReplicasWanted();
     }
 
+    /** Whether the partition is in forced recovery: its Raft group does not yet consist of the survivors alone. */
     public boolean recovering() {
         return record.getRecovering();
     }
 
-    /** The partition from which this one is being split. A split is over when the child has reported a primary. */
+    /**
+     * The parent from which this partition is being split off; empty if this is not the child of a split in progress. A
+     * split is over when the child has reported a primary.
+     */
     public Optional<PartitionId> splittingFrom() {
         return message().hasParent() && message().getTerm() == 0
                 ? Optional.of(id.sibling(message().getParent()))
                 : Optional.empty();
     }
 
+    /**
+     * Whether an administrator has placed this partition's learners, so that the table's learner counts do not apply.
+     */
     public boolean keepsLearners() {
         return record.getKeepsLearners();
     }
@@ -130,7 +144,7 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return false;
     }
 
-    /** @param reported has a newer term than all earlier reports */
+    /** @param reported the new primary; its term must be newer than that of every earlier report */
     public PartitionInfo withPrimary(Primary reported) {
         var next = record.toBuilder();
         next.getPartitionBuilder().setTerm(reported.term().value());
@@ -143,7 +157,10 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return new PartitionInfo(next.build());
     }
 
-    /** A partition that is split from this one. Its initial voters may vote before they have its data. */
+    /**
+     * Creates the child of a split of this partition, with replicas on the same nodes. The child's initial voters may
+     * vote before they have its data.
+     */
     PartitionInfo child(int number, SlotRange slots) {
         var next = record.toBuilder();
         next.getPartitionBuilder()
@@ -167,14 +184,17 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return new PartitionInfo(record.toBuilder().setRecovering(recovering).build());
     }
 
-    /** With one more replica, the last in the order. */
+    /** Returns a copy with one more replica, which is last in the order of preference. */
     public PartitionInfo with(ReplicaInfo added) {
         var more = new ArrayList<>(replicas);
         more.add(added);
         return withReplicas(more);
     }
 
-    /** With another role for the replica on {@code promoted.node()}, which keeps its place in the order. */
+    /**
+     * Returns a copy in which the replica on {@code promoted.node()} has the role {@code promoted.role()}. The replica
+     * keeps its position in the order of preference.
+     */
     public PartitionInfo withRole(ReplicaInfo promoted) {
         var changed = replicas.stream()
                 .map(replica -> replica.node().equals(promoted.node()) ? promoted : replica)
@@ -182,13 +202,14 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return withReplicas(changed);
     }
 
-    /** With the replica on {@code node} as a learner, the last in the order. */
+    /** Returns a copy in which the replica on {@code node} is a learner, and last in the order of preference. */
     public PartitionInfo withDemoted(NodeId node) {
         return withRole(ReplicaInfo.learner(node)).withOrder(node, replicas.size());
     }
 
     /**
-     * Without the replica on {@code gone}. If that was an initial voter, the partition cannot be bootstrapped again.
+     * Returns a copy without the replica on {@code gone}. If that replica was an initial voter, the partition cannot be
+     * bootstrapped again.
      */
     public PartitionInfo without(NodeId gone) {
         var fewer = replicas.stream()
@@ -198,8 +219,8 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
     }
 
     /**
-     * A copy with only the replicas on {@code survivors}, as voters. They do not know this yet. The partition cannot be
-     * bootstrapped again.
+     * Returns a copy that is in forced recovery: it has only the replicas on {@code survivors}, all as voters. The Raft
+     * group does not have this membership until the reconciler forces it. The partition cannot be bootstrapped again.
      */
     public PartitionInfo recovering(Set<NodeId> survivors) {
         var left = replicas.stream()
@@ -210,7 +231,10 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return placed(record.toBuilder().setRecovering(true).clearKeepsLearners(), left, List.of(), primary());
     }
 
-    /** With the replica on {@code node} at {@code position} in the order, counted from 0. */
+    /**
+     * Returns a copy in which the replica on {@code node} is at {@code position} in the order of preference. Position 0
+     * is the preferred primary.
+     */
     public PartitionInfo withOrder(NodeId node, int position) {
         var moved = replica(node).orElseThrow();
         var others = new ArrayList<>(replicas);
@@ -234,7 +258,10 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return placed(record.toBuilder(), changed, initialVoters(), primary());
     }
 
-    /** Sets the replicas. The initial voters and the primary are kept only if they are among them. */
+    /**
+     * Builds a partition with these replicas. The primary is kept only if it is among the replicas, and the initial
+     * voters only if all of them are.
+     */
     private static PartitionInfo placed(
             PartitionRecord.Builder record,
             List<ReplicaInfo> replicas,

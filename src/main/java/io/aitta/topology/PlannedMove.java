@@ -25,12 +25,18 @@ public record PlannedMove(
         this(partition, to, from, role, cause, false, false);
     }
 
-    /** The same move of a voter, with replicas that only change their roles. */
+    /**
+     * Returns a copy of this voter move that changes the roles of existing replicas instead of copying or deleting
+     * data: see {@link Move#promotes} and {@link Move#demotes}.
+     */
     public PlannedMove inPlace(boolean promotesLearner, boolean demotesVoter) {
         return new PlannedMove(partition, to, from, role, cause, promotesLearner, demotesVoter);
     }
 
-    /** Whether the partition has the replicas that this move changes or removes, and lacks the one that it creates. */
+    /**
+     * Whether this move can be applied to the partition: the replicas that the move promotes, demotes or removes exist,
+     * and the replica that it creates does not.
+     */
     public boolean fits(PartitionInfo held) {
         return to.map(node -> promotes ? held.learners().contains(node) : !held.isHeldBy(node))
                         .orElse(true)

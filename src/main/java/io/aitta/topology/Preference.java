@@ -4,8 +4,9 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 
 /**
- * A partition and one of its replicas: the preferred primary, or a learner that has become a voter.
+ * Names one replica of a partition. It has two uses: to set the partition's preferred primary, and to report that a
+ * learner has become a voter.
  *
- * @param primary one of the partition's voters
+ * @param primary the node of the preferred primary, or of the promoted learner
  */
 public record Preference(PartitionId partition, NodeId primary) {}

@@ -10,14 +10,14 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * What follows from the cluster's voter zones, which are those of {@code _meta}. In a cluster without voter zones, all nodes
- * are alike.
+ * Answers questions about regions, based on the cluster's voter zones: the zones that should hold the voters of
+ * {@code _meta}. In a cluster without voter zones, all nodes are treated alike.
  */
 public record Regions(Topology topology) {
-    /** With fewer voters, a partition has no majority while one of them restarts. */
+    /** The minimum number of voters with which a partition keeps its majority while one of them restarts. */
     private static final int VOTERS_FOR_A_RESTART = 3;
 
-    /** The cluster's voter zones; empty: all zones. */
+    /** The zones or regions that should hold the cluster's voters; empty if voters may be in any zone. */
     public List<String> voterZones() {
         return topology.table(PartitionId.META.table())
                 .map(TableInfo::voterZones)
@@ -36,8 +36,9 @@ public record Regions(Topology topology) {
     }
 
     /**
-     * The nodes that do not count for a majority of the nodes: those outside the voter zones that have no vote in
-     * {@code _meta}. Otherwise the loss of a large region of learners would make a minority of the voters' region.
+     * The nodes that do not count when a majority of the cluster's nodes is needed: those that are outside the voter
+     * zones and are not voters of {@code _meta}. If they counted, the loss of a large region of learners would leave
+     * the voters' region in the minority.
      */
     public Set<NodeId> distantNodes() {
         List<NodeId> metaVoters =
@@ -49,7 +50,9 @@ public record Regions(Topology topology) {
     }
 
     /**
-     * Whether the orchestrator runs outside the voter zones, and its node can restart so that it moves there.
+     * Whether the orchestrator's node should restart, so that the orchestrator moves into the voter zones. This is the
+     * case if the node is outside the voter zones, a node in them is up, and every partition with a voter on the node
+     * has enough voters to tolerate the restart.
      *
      * @param up the nodes that can be reached
      */
@@ -63,9 +66,10 @@ public record Regions(Topology topology) {
     }
 
     /**
-     * The regions that may have replaced the cluster by a failover while a node of the voter zones was down, and that the
-     * node has not heard from: those without voter zones that hold replicas. A node outside the voter zones waits for no
-     * region, because it must be able to start for a failover.
+     * The regions that a starting node has yet to hear from, because they may have replaced the cluster by a failover
+     * while the node was down. These are the regions that hold replicas, contain no voter zone, and have no node in
+     * {@code heard}. Empty if {@code self} is outside the voter zones: such a node waits for no region, because it must
+     * be able to start for a failover.
      *
      * @param heard the nodes that are known to still belong to the cluster
      */

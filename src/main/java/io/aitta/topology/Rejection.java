@@ -8,14 +8,17 @@ import java.util.Optional;
  * The reason why a change was rejected.
  *
  * @param message human-readable: what was wrong and what would be right
- * @param field the field that makes a request invalid for any topology; empty if another topology might accept it
+ * @param field the request field that is invalid whatever the topology; empty if the rejection depends on the topology
  */
 public record Rejection(ErrorReason reason, String message, Optional<String> field) {
     public Rejection(ErrorReason reason, String message) {
         this(reason, message, Optional.empty());
     }
 
-    /** For a node with the data of a cluster that {@code --force-new-cluster} or a failover has replaced. */
+    /**
+     * The error message for a node whose data belongs to a cluster that {@code --force-new-cluster} or a failover has
+     * replaced.
+     */
     public static String replacedCluster(String own, String successor, NodeId witness) {
         return "this data directory belongs to cluster " + own + ", which was replaced by cluster " + successor
                 + " (--force-new-cluster or a failover), as node " + witness
@@ -24,14 +27,20 @@ public record Rejection(ErrorReason reason, String message, Optional<String> fie
                 + " empty data directory";
     }
 
-    /** For a node that is to force a new cluster, while another one runs with its data. */
+    /**
+     * The error message for a node that was started with {@code --force-new-cluster} while another node of the cluster
+     * is running with its data.
+     */
     public static String notTheOnlySurvivor(NodeId other, String address) {
         return "--force-new-cluster is rejected, because node " + other + " is running with its data at " + address
                 + ". The option is now ignored until this node has been started without it. If the cluster has lost its"
                 + " majority for good, do that, stop all other nodes that have data, and use the option on one node only";
     }
 
-    /** {@link ErrorReason#OTHER_CLUSTER} in a sentence. */
+    /**
+     * The error message for {@link ErrorReason#OTHER_CLUSTER}: the node's data belongs to cluster {@code own}, but it
+     * has contacted cluster {@code met}.
+     */
     public static String otherCluster(NodeId node, String own, String met) {
         return "the data directory of node " + node + " belongs to cluster " + own
                 + ", but the nodes it was told to join"

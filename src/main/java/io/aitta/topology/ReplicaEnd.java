@@ -6,13 +6,14 @@ import io.aitta.raft.Term;
 import java.util.Comparator;
 
 /**
- * A replica once it has applied its whole log, committed or not. A forced cluster continues from there.
+ * The state of a replica after it has applied its whole log, including uncommitted entries. A cluster that is forced
+ * from surviving nodes ({@code --force-new-cluster} or a failover) continues from this state.
  *
- * @param lastMillis the time of its last write, in Unix milliseconds; 0 if there was none
- * @param membership its group at the end of the log; {@link Membership#NONE} if that is not known
+ * @param lastMillis the time of the replica's last write, in Unix milliseconds; 0 if there was none
+ * @param membership the members of the Raft group at the end of the log; {@link Membership#NONE} if they are not known
  */
 public record ReplicaEnd(SlotRange slots, Term lastTerm, long lastIndex, long lastMillis, Membership membership) {
-    /** As in an election, the more complete log is the greater one. */
+    /** Orders replicas by how up to date their logs are, as a Raft election does: by last term, then by last index. */
     public static final Comparator<ReplicaEnd> BY_LOG =
             Comparator.comparing(ReplicaEnd::lastTerm).thenComparingLong(ReplicaEnd::lastIndex);
 }

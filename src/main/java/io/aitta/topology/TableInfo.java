@@ -55,7 +55,10 @@ public final class TableInfo extends RecordView<TableRecord> {
         return message().getName();
     }
 
-    /** {@link Epoch#ZERO} only for {@code _meta}. */
+    /**
+     * The topology epoch in which the table was created. It tells a table from a dropped table of the same name.
+     * {@link Epoch#ZERO} only for {@code _meta}.
+     */
     public Epoch createdEpoch() {
         return new Epoch(message().getCreatedEpoch());
     }
@@ -74,12 +77,15 @@ public final class TableInfo extends RecordView<TableRecord> {
         return Math.max(partitions(), message().getPartitionsWanted());
     }
 
-    /** Whether requested splits have not begun. Balancing waits for them: its moves would delay them, and be wasted. */
+    /**
+     * Whether some requested splits have not begun yet. Balancing waits for these splits, because balancing moves would
+     * delay them, and would be wasted.
+     */
     public boolean awaitsSplits() {
         return partitionsWanted() > partitions();
     }
 
-    /** The wanted number of voters and learners of all wanted partitions. */
+    /** The total number of voters and learners that the table wants, over all its {@link #partitionsWanted}. */
     public long totalReplicasWanted() {
         return (long) partitionsWanted()
                 * message().getLearnersMap().values().stream().reduce(replicas(), Integer::sum);
@@ -95,23 +101,32 @@ public final class TableInfo extends RecordView<TableRecord> {
         return new TreeMap<>(message().getLearnersMap());
     }
 
-    /** The key of {@link #learners} under which a learner in this zone counts: the zone itself, or else its region. */
+    /**
+     * The learner group of a zone: the key in {@link #learners} under which a learner in this zone is counted. This is
+     * the zone's region if the table wants learners in the region but none in the zone itself, and otherwise the zone.
+     */
     public String learnerGroupOf(String zone) {
         String region = Zones.regionOf(zone);
         return !message().containsLearners(zone) && message().containsLearners(region) ? region : zone;
     }
 
-    /** The wanted number of learners of each partition in the {@link #learnerGroupOf} a zone. */
+    /**
+     * The number of learners that each partition should have in the zone's learner group ({@link #learnerGroupOf}); 0
+     * if none.
+     */
     public int learnersWantedIn(String zone) {
         return message().getLearnersOrDefault(learnerGroupOf(zone), 0);
     }
 
-    /** The zones or regions that hold its voters, as far as they have the nodes; empty: all zones. */
+    /**
+     * The zones or regions that should hold the table's voters. Voters go elsewhere only if these have too few nodes.
+     * Empty if voters may be in any zone.
+     */
     public List<String> voterZones() {
         return message().getVoterZonesList();
     }
 
-    /** The zones or regions in which its primaries should be; empty: as {@link #voterZones}. */
+    /** The zones or regions that should hold the table's primaries; empty if any of the {@link #voterZones} will do. */
     public List<String> primaryZones() {
         return message().getPrimaryZonesList();
     }
@@ -125,9 +140,9 @@ public final class TableInfo extends RecordView<TableRecord> {
     }
 
     /**
-     * Ranks the voters of a partition as its primary, the best with the lowest number: those in the primary zones, then
-     * those in the voter zones, then the others. All are equal while the voter zones lack a majority of the voters, because
-     * each write of a primary there would wait for another region.
+     * Returns a function that ranks the voters of a partition as candidates for primary; lower is better. The rank is 0
+     * in the primary zones, 1 in the other voter zones, and 2 elsewhere. All voters have rank 0 while the voter zones
+     * lack a majority of the voters, because each write of a primary there would wait for another region.
      */
     public <T> ToIntFunction<T> electionRank(List<T> voters, Function<T, String> zoneOf) {
         if (voterZones().isEmpty()
@@ -137,11 +152,15 @@ public final class TableInfo extends RecordView<TableRecord> {
         return voter -> isPrimaryZone(zoneOf.apply(voter)) ? 0 : isVoterZone(zoneOf.apply(voter)) ? 1 : 2;
     }
 
+    /** Whether the table is marked for balancing, for example because a node has joined. */
     public boolean balanceDue() {
         return record.getBalanceDue();
     }
 
-    /** Options that are absent stay as they are. Fields that this build does not know are not stored. */
+    /**
+     * Returns a copy with the options that are set in {@code options}; the other options keep their values. Protobuf
+     * fields that this release does not know are not stored.
+     */
     public TableInfo withOptions(TableOptions options) {
         var known = options.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance());
         return with(table -> table.mergeOptions(known.build()));
@@ -155,7 +174,10 @@ public final class TableInfo extends RecordView<TableRecord> {
         return with(table -> table.setPartitionsWanted(wanted > partitions() ? wanted : 0));
     }
 
-    /** With one more partition, and without the ordered index, which the split drops. */
+    /**
+     * Returns the table as it is after a split: with one more partition, and without the ordered index, which a split
+     * drops.
+     */
     public TableInfo afterSplit() {
         return with(table -> table.setPartitions(partitions() + 1)
                         .setOptions(table.getOptions().toBuilder().clearOrderedIndex()))
@@ -170,7 +192,7 @@ public final class TableInfo extends RecordView<TableRecord> {
         return with(table -> table.setReplicas(replicas));
     }
 
-    /** @param count 0: no learners in this zone any more */
+    /** @param count the wanted number of learners of each partition in the zone; 0 removes the zone's entry */
     public TableInfo withLearners(String zone, int count) {
         return with(table -> count == 0 ? table.removeLearners(zone) : table.putLearners(zone, count));
     }
@@ -182,7 +204,7 @@ public final class TableInfo extends RecordView<TableRecord> {
                 .addAllPrimaryZones(new TreeSet<>(ofPrimaries)));
     }
 
-    /** With the zones of the other table's voters and primaries, and with its learners. */
+    /** Returns a copy with the voter zones, primary zones and learner counts of {@code other}. */
     public TableInfo placedLike(TableInfo other) {
         return withZones(other.voterZones(), other.primaryZones())
                 .with(table -> table.clearLearners().putAllLearners(other.learners()));
@@ -216,7 +238,7 @@ public final class TableInfo extends RecordView<TableRecord> {
         return new PartitionId(name(), createdEpoch().value(), partition);
     }
 
-    /** A partition of a new table, with an even share of the slots. */
+    /** Creates partition number {@code index} of a new table, with an even share of the slots. */
     public PartitionInfo newPartition(int index, List<NodeId> voters) {
         return PartitionInfo.bootstrapped(partition(index), voters).withSlots(SlotRange.evenPart(index, partitions()));
     }

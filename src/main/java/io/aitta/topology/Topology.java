@@ -49,15 +49,18 @@ public final class Topology {
     private final List<RemovedNodeRecord> removed;
     private final List<User> users;
     private final Set<String> removedIncarnations = new HashSet<>();
-    /** The fields of the record that the members above do not hold, including those that only newer releases know. */
+    /**
+     * The fields of the protobuf record that are not held by the fields above, such as the cluster version. This
+     * includes fields that only newer releases know.
+     */
     final TopologyRecord otherFields;
 
     private final Map<PartitionId, PartitionId> splitting = new TreeMap<>();
-    // Both are created when they are first needed. If two threads do so at the same time, this does no harm.
+    // Both caches are filled on first use. Two threads may do so at the same time, which is harmless.
     private volatile Map<NodeId, List<PartitionInfo>> byNode;
     volatile byte[] encoded;
 
-    /** A topology in which nothing was moved or removed yet. */
+    /** Creates a topology without moves and without removed nodes. */
     public Topology(
             Epoch epoch, String clusterId, Collection<NodeInfo> nodes, Map<TableInfo, List<PartitionInfo>> tables) {
         this(epoch, clusterId, nodes, tables, Moves.NONE, List.of());
@@ -68,7 +71,7 @@ public final class Topology {
      * {@link #toBuilder}, which keeps the version.
      *
      * @param clusterId empty only for {@link #EMPTY}
-     * @param tables each with its partitions by number
+     * @param tables maps each table to its partitions, sorted by partition number
      * @param removed the last nodes that were removed, the newest last, at most {@link #REMOVED_KEPT}
      * @throws IllegalArgumentException if an invariant does not hold
      */
@@ -160,12 +163,15 @@ public final class Topology {
         return clusterId;
     }
 
-    /** Decides which features are enabled ({@link io.aitta.common.Feature}). It never decreases. */
+    /**
+     * The cluster version, which decides which features are enabled ({@link io.aitta.common.Feature}). It never
+     * decreases.
+     */
     public int clusterVersion() {
         return otherFields.getClusterVersion();
     }
 
-    /** The cluster version to tell others: 0 before the cluster was bootstrapped. */
+    /** The {@link #clusterVersion} to report to others; 0 if the cluster has not been bootstrapped. */
     public int knownClusterVersion() {
         return epoch.equals(Epoch.ZERO) ? 0 : clusterVersion();
     }
@@ -182,12 +188,12 @@ public final class Topology {
         return moves;
     }
 
-    /** The removed nodes, the newest last. Old ones are forgotten. */
+    /** The last {@link #REMOVED_KEPT} nodes that were removed from the cluster, the newest last. */
     public List<RemovedNodeRecord> removed() {
         return removed;
     }
 
-    /** The users by name, with the hashes of their tokens. Only administrators may see them. */
+    /** The users, sorted by name, with the hashes of their tokens. Only administrators may see them. */
     public List<User> users() {
         return users;
     }
@@ -201,14 +207,17 @@ public final class Topology {
         return otherFields.getFormerClusterIdsList();
     }
 
-    /** Whether a data directory is among the {@link #removed} ones. */
+    /**
+     * Whether the data directory with this incarnation (its unique id) belongs to one of the {@link #removed} nodes.
+     */
     public boolean isRemoved(String incarnation) {
         return removedIncarnations.contains(incarnation);
     }
 
     /**
-     * Whether a data directory must not take part in Raft under this node id: it was removed, or the id still belongs
-     * to another one. A directory that the topology does not know passes otherwise, because the topology may be stale.
+     * Whether a data directory must not take part in Raft under this node id: either the directory was removed from the
+     * cluster, or the id is registered with another directory that has not been removed. Any other directory is
+     * accepted even if this topology does not know it, because the topology may be stale.
      */
     public boolean isFenced(NodeId id, String incarnation) {
         NodeInfo known = nodes.get(id);
@@ -221,7 +230,7 @@ public final class Topology {
         return otherFields.hasLastBackup() ? Optional.of(otherFields.getLastBackup()) : Optional.empty();
     }
 
-    /** All tables, the system's own among them. */
+    /** All tables, including the system table {@code _meta}. */
     public Collection<TableInfo> tables() {
         return tables.values();
     }
@@ -235,7 +244,10 @@ public final class Topology {
         return partitions.getOrDefault(table, List.of());
     }
 
-    /** Also empty if the table was dropped and created again since {@code id} was valid. */
+    /**
+     * The partition with this id. Empty if there is none, which includes the case that the id is that of a dropped
+     * table and a table of the same name was created since.
+     */
     public Optional<PartitionInfo> partition(PartitionId id) {
         return partition(id.table(), id.partition())
                 .filter(partition -> partition.id().equals(id));
@@ -254,7 +266,10 @@ public final class Topology {
         return all;
     }
 
-    /** Both halves of the splits in progress, each mapped to the other. They neither move nor split. */
+    /**
+     * The parent and the child of each split in progress, each mapped to the other. Neither may move or split again
+     * until the split is over.
+     */
     public Map<PartitionId, PartitionId> splitting() {
         return Collections.unmodifiableMap(splitting);
     }
@@ -270,7 +285,10 @@ public final class Topology {
                 && ClusterLimits.allow(tables(), table.afterSplit());
     }
 
-    /** The partition whose primary gets this one's requests: its parent during a split, and otherwise itself. */
+    /**
+     * The partition to whose primary the requests for {@code partition} are routed: the parent while {@code partition}
+     * is being split off, and otherwise {@code partition} itself.
+     */
     public PartitionInfo routedLike(PartitionInfo partition) {
         return partition.splittingFrom().flatMap(this::partition).orElse(partition);
     }

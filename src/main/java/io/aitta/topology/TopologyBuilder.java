@@ -47,7 +47,10 @@ public final class TopologyBuilder {
         otherFields = base.otherFields.toBuilder();
     }
 
-    /** Adds a sentence to the history. Every change needs one: without any, no epoch is written. */
+    /**
+     * Adds a sentence to the topology's history. Every change needs a sentence: if there are none, the command counts
+     * as having changed nothing, and no epoch is written.
+     */
     public TopologyBuilder describe(String format, Object... arguments) {
         changes.add(String.format(Locale.ROOT, format, arguments));
         return this;
@@ -62,7 +65,10 @@ public final class TopologyBuilder {
         return this;
     }
 
-    /** Remembers that the data directory of a node without replicas cannot come back. The node stays. */
+    /**
+     * Records that the node's current data directory must never rejoin the cluster. The node must hold no replicas. It
+     * stays in the topology.
+     */
     public TopologyBuilder removeDirectoryOf(NodeId id) {
         String incarnation = nodes.get(id).incarnation();
         if (!base.isRemoved(incarnation)) {
@@ -75,7 +81,7 @@ public final class TopologyBuilder {
         return this;
     }
 
-    /** Removes a node that holds no replicas, and remembers its data directory. */
+    /** Removes a node that holds no replicas, and records that its data directory must never rejoin the cluster. */
     public TopologyBuilder remove(NodeId id) {
         removeDirectoryOf(id);
         nodes.remove(id);
@@ -84,16 +90,20 @@ public final class TopologyBuilder {
         return this;
     }
 
-    /** Remembers the base's cluster as one that was replaced. Build the result with another cluster id. */
+    /**
+     * Records the current cluster id as that of a replaced cluster. The caller must then pass a new cluster id to
+     * {@link #build(Epoch, String)}.
+     */
     public TopologyBuilder replaceCluster() {
         otherFields.addFormerClusterIds(base.clusterId());
         return this;
     }
 
     /**
-     * Removes a node that stays with the base's cluster when a new one is forced.
+     * Removes a node that is not among the survivors from which a new cluster is forced.
      *
-     * @param clusterEndpoint where it is told so, if it returns; empty: nowhere
+     * @param clusterEndpoint the address at which the node is told that its cluster was replaced, should it come back;
+     *     empty if it is not to be contacted
      */
     public TopologyBuilder leaveBehind(NodeId id, String clusterEndpoint) {
         removed.add(RemovedNodeRecord.newBuilder()
@@ -141,13 +151,13 @@ public final class TopologyBuilder {
         return this;
     }
 
-    /** Gives the upper half of a partition's slots to a new partition, and returns that. */
+    /** Gives the upper half of a partition's slots to a new partition, and returns the new partition. */
     public PartitionInfo split(PartitionId id) {
         SlotRange slots = partitions.get(id.table()).get(id.partition()).slots();
         return split(id, Halving.upperHalf(slots).first());
     }
 
-    /** Gives a partition's slots from {@code firstSlot} on to a new partition, and returns that. */
+    /** Gives a partition's slots from {@code firstSlot} on to a new partition, and returns the new partition. */
     public PartitionInfo split(PartitionId id, int firstSlot) {
         List<PartitionInfo> ofTable = partitions.get(id.table());
         PartitionInfo parent = ofTable.get(id.partition());
@@ -164,7 +174,10 @@ public final class TopologyBuilder {
         return movesBegun + 1;
     }
 
-    /** Adds a move, and its new replica as a learner unless it promotes one. */
+    /**
+     * Records the start of a move. The move's new replica is added to the partition as a learner, unless the move
+     * promotes an existing learner.
+     */
     public TopologyBuilder begin(Move move) {
         movesBegun = move.id();
         move.to()
@@ -202,7 +215,7 @@ public final class TopologyBuilder {
     }
 
     /**
-     * The topology of the next epoch.
+     * Builds the topology with the changes so far, in the next epoch.
      *
      * @throws IllegalArgumentException if an invariant of {@link Topology} does not hold
      */
@@ -210,12 +223,15 @@ public final class TopologyBuilder {
         return build(base.epoch().next(), base.clusterId());
     }
 
-    /** The topology with the changes so far, still in the old epoch, so that further changes can join them. */
+    /**
+     * Builds the topology with the changes so far, but in the old epoch, so that further commands can be applied before
+     * one epoch is written for all of them.
+     */
     public Topology preview() {
         return build(base.epoch(), base.clusterId());
     }
 
-    /** The topology with the changes so far, in any epoch of any cluster. */
+    /** Builds the topology with the changes so far, with the given epoch and cluster id. */
     public Topology build(Epoch epoch, String clusterId) {
         var withPartitions = new HashMap<TableInfo, List<PartitionInfo>>();
         tables.forEach((name, table) -> withPartitions.put(table, partitions.get(name)));

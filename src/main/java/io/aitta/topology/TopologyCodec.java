@@ -20,12 +20,12 @@ import java.util.zip.InflaterInputStream;
 public final class TopologyCodec {
     private static final int VERSION = 2;
 
-    /** Several times the size of the largest topology. */
+    /** The limit on the decompressed size of a topology. It is several times the size of the largest valid topology. */
     private static final int MAX_RECORD_BYTES = 64 << 20;
 
     private TopologyCodec() {}
 
-    /** Compresses each topology only once. */
+    /** Serializes and compresses a topology. The bytes are cached in the topology, so each is compressed only once. */
     public static byte[] encode(Topology topology) {
         if (topology.encoded == null) {
             var bytes = new ByteArrayOutputStream();

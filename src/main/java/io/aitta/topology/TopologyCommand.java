@@ -17,7 +17,7 @@ public sealed interface TopologyCommand {
      * @param metaMembers the nodes that hold {@code _meta}, in order of preference; all among {@code nodes}
      * @param metaReplicas how many nodes should hold {@code _meta} when there are enough; odd, at least as many as the
      *     members
-     * @param firstTable created immediately, if there are nodes for it
+     * @param firstTable a table that is created in the same epoch, if there are enough nodes for it
      */
     record BootstrapCluster(
             String clusterId,
@@ -33,8 +33,8 @@ public sealed interface TopologyCommand {
      *
      * @param command a request of the Admin service that has a rule in {@code AdminRules}
      * @param up nodes that can be reached now; only they get new replicas
-     * @param defaultReplicas for a new table
-     * @param nowMillis since 1970
+     * @param defaultReplicas the number of replicas of a new table whose request does not give one
+     * @param nowMillis the current time, in Unix milliseconds
      */
     record ByAdmin(Message command, Set<NodeId> up, int defaultReplicas, long nowMillis) implements TopologyCommand {
         /** A command that depends neither on the defaults nor on the time. */
@@ -42,7 +42,7 @@ public sealed interface TopologyCommand {
             this(command, up, 1, 0);
         }
 
-        /** In one line, for the log. */
+        /** Formats the command in one line, for the log. */
         @Override
         public String toString() {
             return command.getDescriptorForType().getName() + "{" + TextFormat.shortDebugString(command) + "}";
@@ -50,46 +50,52 @@ public sealed interface TopologyCommand {
     }
 
     /**
-     * Registers a node. For a known id with a new data directory, it takes the next step of {@code RejoinRules}.
+     * Registers a node. If the node id is already registered with another data directory, the command takes the next
+     * step of the rejoin ({@code RejoinRules}).
      *
-     * @param uninformed see {@code RejoinRules.uninformed}
+     * @param uninformed the nodes that may not know yet that the former data directory of this node id was removed. A
+     *     new directory is not registered until this set is empty
      */
     record RegisterNode(NodeInfo node, Set<NodeId> uninformed) implements TopologyCommand {
-        /** With no node to wait for. */
+        /** A registration that does not wait for any uninformed node. */
         public RegisterNode(NodeInfo node) {
             this(node, Set.of());
         }
     }
 
-    /** Some partitions elected a primary. */
+    /** Reports that some partitions have elected a new primary. */
     record ReportPrimaries(List<PrimaryReport> reports) implements TopologyCommand {}
 
     record PrimaryReport(PartitionId partition, Primary primary) {}
 
     /**
-     * Begins planned moves. Those whose partitions have changed since the plan, or that no longer fit the topology, are
-     * left out. Rejected with STALE_EPOCH if the nodes have changed, or if other moves have begun, which the plan's limits
-     * have not counted. Other changes, such as new tables or primaries, do not matter, so they cannot starve a repair.
+     * Begins planned moves. A move is skipped if its partition has changed since the plan, or if it no longer fits the
+     * topology. The command is rejected with STALE_EPOCH if the nodes have changed, or if other moves have begun,
+     * because the plan did not count those towards its limits. Other changes, such as new tables or primaries, do not
+     * matter, so they cannot starve a repair.
      *
      * @param basis the topology for which the moves were planned
      */
     record BeginMoves(Topology basis, List<PlannedMove> moves, long nowMillis) implements TopologyCommand {}
 
     /**
-     * Halves these partitions. Those that may not split now are left out. Rejected with STALE_EPOCH if {@code expected}
-     * is not the current epoch.
+     * Splits each of these partitions in half. Partitions that may not split now are skipped. Rejected with STALE_EPOCH
+     * if {@code expected} is not the current epoch.
      *
-     * @param balance whether their tables are balanced afterwards
+     * @param balance whether a table is marked as due for balancing after the last of its wanted splits
      */
     record BeginSplits(Epoch expected, List<PlannedSplit> splits, boolean balance) implements TopologyCommand {}
 
     /**
      * @param goal the number of partitions that the table should reach; 0 if this split is not one of a series
-     * @param reason for the history, such as "for its load"
+     * @param reason a phrase for the topology's history, such as "for its load"
      */
     record PlannedSplit(PartitionId partition, int goal, String reason) {}
 
-    /** Cancels a move whose node is unreachable for too long, even if the new replica is already a voter. */
+    /**
+     * Cancels a move that cannot finish, for example because its target node has been unreachable for too long. Unlike
+     * a cancellation by an administrator, this is accepted even if the new replica is already a voter.
+     */
     record AbortMove(long id) implements TopologyCommand {}
 
     /** Reports that learners have become voters. Other replicas in the report are ignored. */
@@ -108,13 +114,13 @@ public sealed interface TopologyCommand {
 
     /**
      * Reports that these tables are balanced. Rejected with STALE_EPOCH if {@code expected} is not the current epoch,
-     * because a node may have come since.
+     * because a node may have joined since.
      */
     record ReportBalanced(Epoch expected, List<String> tables) implements TopologyCommand {}
 
     /**
-     * Reports that the survivors are now the whole group of these partitions. Partitions that were not in recovery are
-     * ignored.
+     * Reports that the forced recovery of these partitions is complete: their Raft groups now consist of the surviving
+     * replicas. Partitions that were not in recovery are ignored.
      */
     record ReportRecovered(List<PartitionId> partitions) implements TopologyCommand {}
 }

@@ -9,7 +9,10 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** How far a rolling upgrade has come, by the releases with which the nodes have registered. Lost nodes do not count. */
+/**
+ * The progress of a rolling upgrade, judged by the releases with which the nodes have registered. Lost nodes are
+ * ignored.
+ */
 public record Upgrade(Topology topology) {
     /** The highest cluster version that any node supports, and at least the current one. */
     public int targetVersion() {
@@ -23,8 +26,9 @@ public record Upgrade(Topology topology) {
     }
 
     /**
-     * Why the cluster cannot have this version now; empty if it can, or has it already. A node that is down is an
-     * obstacle, because it may be starting with another release than the one that it has registered.
+     * The reason why the cluster version cannot be raised to {@code version} now; empty if it can, or if the cluster
+     * has that version already. A node that is down prevents it, because the node may be restarting with a release
+     * other than the one with which it has registered.
      */
     public Optional<Rejection> obstacleTo(int version, Set<NodeId> up) {
         int current = topology.clusterVersion();
@@ -52,7 +56,10 @@ public record Upgrade(Topology topology) {
                                 + ", or use 'aitta node remove --force' for a node that is gone for good");
     }
 
-    /** Such as "0.1.0 on n1, n2 and 0.2.0 on n3"; empty if all nodes run the same release. */
+    /**
+     * Lists the releases and their nodes, as in "0.1.0 on n1, n2 and 0.2.0 on n3"; empty if all nodes run the same
+     * release.
+     */
     public Optional<String> mixedReleases() {
         var all = nodes(node -> true);
         return all.stream().map(node -> node.release().name()).distinct().count() > 1

@@ -79,11 +79,11 @@ final class ConditionMixin {
     }
 
     /**
-     * Reports a write with these options.
+     * Prints the result of a conditional write, and returns the exit status. Throws if the condition did not hold.
      *
-     * @param done the line for a write that was applied
-     * @param json has {@code key}, {@code applied} and the {@code version} of the key
-     * @param before the previous value, if it was asked for
+     * @param done the line to print if the write was applied
+     * @param json the JSON output so far, with the fields {@code key}, {@code applied} and {@code version}
+     * @param before the key's previous value; empty if it had none, or if {@code --previous} was not given
      */
     int report(CliCommand command, String done, ObjectNode json, Optional<VersionedValue> before) {
         boolean applied = json.get("applied").booleanValue();

@@ -120,7 +120,8 @@ final class ExportCommand extends CliCommand {
                     + " exists already; add --overwrite to replace it, or --resume to continue it");
         }
         if (Files.exists(path)) {
-            // The old file is kept if the cluster, the table or the permission is missing.
+            // Read one key before the old file is replaced, so that the file is kept if the cluster, the table or the
+            // permission is missing.
             reads.applyTo(table())
                     .scanPage(range(), ScanOptions.DEFAULT.relaxed().keysOnly().limit(1), ByteString.EMPTY)
                     .await();
@@ -128,7 +129,10 @@ final class ExportCommand extends CliCommand {
         return ExportFile.begin(path, format, description);
     }
 
-    /** The settings that must not change when an export is resumed. */
+    /**
+     * Describes the settings that must not change when an export is resumed. The text is stored in the progress file,
+     * and compared on resume.
+     */
     private String description(RowFormat format) {
         return format.word() + " of table " + settings().table()
                 + (prefix == null ? "" : ", prefix " + prefix)

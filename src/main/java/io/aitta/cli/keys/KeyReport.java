@@ -56,7 +56,10 @@ final class KeyReport {
         }
     }
 
-    /** Adds a key; if it was not found, the exit status is at least 1. Returns its JSON, for further details. */
+    /**
+     * Records the outcome for a key. If the key was not found, the exit status is at least 1. Returns the key's JSON
+     * object, to which the caller may add fields.
+     */
     ObjectNode add(String key, boolean found) {
         done += found ? 1 : 0;
         worst = Math.max(worst, found ? ExitStatus.DONE : ExitStatus.NOT_FOUND);

@@ -108,7 +108,8 @@ final class LockCommand extends CliCommand {
     private int supervise(Process process, Lease lease, CompletableFuture<Void> signalled) throws InterruptedException {
         var lost = lease.lost().toCompletableFuture();
         CompletableFuture.anyOf(process.onExit(), lost, signalled).join();
-        // Listed first, because the children of a process that has exited cannot be found.
+        // List the descendants before any signal is sent, because the children of a process that has exited cannot be
+        // found.
         var tree = withDescendants(process.toHandle()).toList();
         tree.forEach(ProcessHandle::destroy);
         var exited =

@@ -62,7 +62,10 @@ final class TransactionScript {
         return transaction.build();
     }
 
-    /** Returns the operations that were executed. */
+    /**
+     * Returns the operations that were executed: those after {@code then} if the conditions held, and otherwise those
+     * after {@code else}.
+     */
     List<Step> steps(boolean succeeded) {
         return succeeded ? thenSteps : elseSteps;
     }

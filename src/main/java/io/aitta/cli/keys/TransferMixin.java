@@ -10,7 +10,10 @@ import java.util.Map;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The file or the Redis server, and the format, of {@code export} and {@code import}. */
+/**
+ * The options that {@code export} and {@code import} share: the file or the Redis server, the format, and whether to
+ * resume.
+ */
 final class TransferMixin {
     /** The file name that means stdin or stdout. */
     private static final String PIPE = "-";
@@ -40,7 +43,7 @@ final class TransferMixin {
         return RedisAddress.isUrl(file);
     }
 
-    /** @param environment may have the password */
+    /** @param environment the process's environment variables; {@code REDISCLI_AUTH} may hold the password */
     RedisAddress redisAddress(Map<String, String> environment) {
         try {
             return RedisAddress.parse(file, environment.get("REDISCLI_AUTH"), redisCa);
@@ -53,7 +56,7 @@ final class TransferMixin {
         return file.equals(PIPE);
     }
 
-    /** Returns the path of the file. A pipe has none. */
+    /** Returns the path of the file. Must not be called for a pipe. */
     Path path() {
         return LocalPaths.of(file);
     }

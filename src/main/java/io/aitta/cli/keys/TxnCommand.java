@@ -139,7 +139,10 @@ final class TxnCommand extends CliCommand {
         return result.succeeded() ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
     }
 
-    /** Adds the result of an operation. Returns what is printed for it; empty if the key did not exist. */
+    /**
+     * Adds the result of an operation to {@code json}. Returns the text to print for the operation; empty if its key
+     * did not exist.
+     */
     private Optional<ByteString> put(ObjectNode json, TransactionResult.Step step) {
         if (step instanceof TransactionResult.Step.Got got) {
             json.put("found", got.value().isPresent());

@@ -14,13 +14,13 @@ import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 
 /**
- * Finds the files needed to restore a partition: a full backup, followed by incremental ones. For a
- * partition that was split off, the first ones may be its ancestors'.
+ * Finds the files needed to restore a partition: a full backup, followed by incremental ones. For a partition that was
+ * created by a split, the first files may be those of its ancestors.
  *
- * @param manifests those of all backups in a repository, by ascending number
+ * @param manifests the manifests of all backups in a repository, by ascending backup number
  */
 record BackupChain(List<Manifest> manifests) {
-    /** A file, and the backup that it belongs to. */
+    /** One link of a chain: a partition's file, with the table and the directory of the backup that it belongs to. */
     record Link(String directory, TableBackup table, PartitionFile file) {
         int number() {
             return BackupRepository.numberOf(directory);
@@ -65,15 +65,15 @@ record BackupChain(List<Manifest> manifests) {
     }
 
     /**
-     * Returns the files for the state of a partition at a given time. The caller must skip later changes (see
-     * {@link #isWithin}).
+     * Returns the chain of files from which the state of a partition at a given time can be restored. The files may
+     * also contain later changes, which the caller must skip (see {@link #isWithin}).
      *
      * @throws BackupException if the backups do not have this state
      */
     List<Link> until(Manifest manifest, TableBackup table, PartitionFile file, long untilMillis) {
         var links = of(new Link(manifest.directory(), table, file));
         while (links.get(0).file().timestampMillis() > untilMillis) {
-            // The full backup is too new, and so are the changes after it. An older one is needed.
+            // The chain's full backup was made after the wanted time, so the chain of an older backup is needed.
             Link tooNew = links.get(0);
             Link older = files(table.name(), table.epoch(), number -> number < tooNew.number())
                     .filter(link -> link.file().slots().contains(file.slots()))
@@ -109,7 +109,7 @@ record BackupChain(List<Manifest> manifests) {
     /**
      * Returns the newest file of a partition; empty if no backup has the partition.
      *
-     * @param epoch the epoch in which the table was created
+     * @param epoch the topology epoch in which the table was created
      */
     Optional<Link> newest(String table, long epoch, int partition) {
         return files(table, epoch, number -> true)

@@ -36,12 +36,12 @@ import java.util.stream.Collectors;
  * cluster still has all changes since then, the file holds only these changes. Otherwise it holds all data. Only
  * {@link #stop} may be called from other threads.
  *
- * <p>If reading a partition fails, for example because its node was lost, it continues after its last complete segment,
- * on any node and at a later log index. The backup has every write that was acknowledged before {@link #run} was
- * called.
+ * <p>If reading a partition fails, for example because its node was lost, the read continues after the partition's last
+ * complete segment, on any node and at a later log index. The backup has every write that was acknowledged before
+ * {@link #run} was called.
  *
- * <p>The manifest is written only after all files have been read back, and those on which they are based. So a complete
- * backup could be restored when it was made.
+ * <p>The manifest is written only after all new files, and the earlier files on which they are based, have been read
+ * back. So a complete backup was restorable at the time when it was made.
  */
 public final class BackupCreator {
     /** The number of partitions that are read concurrently. */
@@ -53,8 +53,10 @@ public final class BackupCreator {
      * @param full whether to copy all data, even if earlier backups exist
      * @param resume whether to resume an interrupted backup, which then keeps its original start time. Otherwise an
      *     interrupted backup is deleted
-     * @param longestChain the backup is full if it would otherwise need more backups than this, itself included
-     * @param verifiesBases whether to read the earlier files that the backup needs, and replace corrupt ones
+     * @param longestChain the maximum number of backups that a restore may need, including this one. If an incremental
+     *     backup would exceed it, a full backup is made
+     * @param verifiesBases whether to verify the earlier files that an incremental backup needs. A partition with a
+     *     corrupt earlier file is backed up in full
      */
     public record Options(Scope scope, boolean full, boolean resume, int longestChain, boolean verifiesBases) {
         public static final Options DEFAULT = of(Scope.CLUSTER);
@@ -71,7 +73,10 @@ public final class BackupCreator {
     private final BackupProgress progress;
     private final PartitionBackup copies;
 
-    /** The earlier files that are intact, by the name of their first segment. Children of a split share some. */
+    /**
+     * The files of earlier backups that were verified, by the name of their first segment. The children of a split
+     * share their parent's files, which need to be verified only once.
+     */
     private final Set<String> verified = ConcurrentHashMap.newKeySet();
 
     /**
@@ -129,7 +134,8 @@ public final class BackupCreator {
             var clusterData =
                     begun.scope().tablesOnly() ? Optional.<ClusterData>empty() : Optional.of(clusterData(source));
             if (resumed.isEmpty()) {
-                // Without a lock they may be in progress, and have to wait for the retention.
+                // If the storage has no locks, an unfinished backup may still be in progress, so it is left for
+                // Retention to delete.
                 discard(lock == null ? List.of() : catalog.unfinished());
                 repository.begin(begun);
             }
@@ -165,7 +171,11 @@ public final class BackupCreator {
         return new Begun(directory, topology.getClusterId(), started, full, scope, tables, format);
     }
 
-    /** @throws BackupException if the scope names a table that does not exist */
+    /**
+     * Returns the user tables in the scope, without files.
+     *
+     * @throws BackupException if the scope names a table that does not exist
+     */
     static List<TableBackup> tablesIn(Topology topology, Scope scope) {
         var tables = topology.getTablesList().stream()
                 .filter(table -> isOfUsers(table) && scope.includes(table.getName()))
@@ -223,7 +233,7 @@ public final class BackupCreator {
         try {
             return copy(begun, earlier);
         } catch (BackupException | NoSuchFileException failure) {
-            // A run that completes first deletes the files of this one, which is then the reason to report.
+            // A concurrent run that completes first deletes this run's files. If that happened, report it as the cause.
             repository.checkNotOvertaken(begun.number());
             throw failure;
         }
@@ -272,8 +282,9 @@ public final class BackupCreator {
     }
 
     /**
-     * Copies partitions until each table has a file for every slot. Parents come before their children, because a
-     * parent's file tells whether it still includes a child, and where the child's changes begin.
+     * One run of the backup, which copies partitions until each table has a file for every slot. Parents are copied
+     * before their children, because a parent's file tells whether it still includes a child's slots, and at which log
+     * index the child's changes begin.
      */
     private final class Run {
         private final Begun begun;
@@ -332,7 +343,7 @@ public final class BackupCreator {
                     () -> copies.copy(begun, table, partition, newest.isPresent() ? ifIntact(newest.get()) : parent));
         }
 
-        /** Empty if this file, or one that it needs, is missing or corrupt. */
+        /** Returns {@code base}; empty if that file, or an earlier file that it needs, is missing or corrupt. */
         private Optional<Link> ifIntact(Link base) throws IOException {
             try {
                 for (Link link : earlier.of(base)) {

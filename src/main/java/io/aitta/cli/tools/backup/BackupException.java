@@ -12,7 +12,7 @@ public class BackupException extends RuntimeException {
         super(sentence, cause);
     }
 
-    /** The location has the backups of something else, so trying again cannot help. */
+    /** The location holds the backups of another cluster or scope, so retrying cannot help. */
     static final class Mismatch extends BackupException {
         private static final long serialVersionUID = 1L;
 

@@ -14,7 +14,10 @@ import java.util.zip.InflaterInputStream;
 import net.jpountz.lz4.LZ4Exception;
 import net.jpountz.lz4.LZ4Factory;
 
-/** The versions of the backup format. All are read. A backup is written in the newest that its cluster enables. */
+/**
+ * The versions of the backup format. All of them can be read. A new backup is written in the newest format that the
+ * cluster version enables.
+ */
 enum BackupFormat {
     /** Release 0.1.0: a partition has one segment, and records are compressed with zlib. */
     SINGLE_FILE(4, "AITTABK2") {
@@ -101,7 +104,7 @@ enum BackupFormat {
                 .findAny();
     }
 
-    /** The {@code format} of the JSON files. */
+    /** The format's number, which the JSON files store in their {@code format} field. */
     int number() {
         return number;
     }

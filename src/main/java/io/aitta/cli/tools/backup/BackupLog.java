@@ -26,8 +26,8 @@ import java.util.regex.Pattern;
  * </pre>
  *
  * <p>A batch every 2 s would be 16 million objects in a year, and a restore would need 43,200 requests for each day. So
- * each group is concatenated into one file when the next group has begun, and its batches are then deleted from the
- * tail. The names alone tell where a time is.
+ * consecutive batches form a <i>group</i>, which is concatenated into one merged file when the next group has begun.
+ * Its batches are then deleted from the tail. The file for a given time can be found from the file names alone.
  *
  * <p>There is no manifest: a batch counts once its file exists. Only one writer can create the file with the next
  * number, so two writers cannot fork the log.
@@ -43,7 +43,10 @@ final class BackupLog {
     private static final Pattern TAIL_NAME = Pattern.compile("\\d{12}");
     private static final Pattern MERGED_NAME = Pattern.compile("(\\d{12})-(\\d{12})-(\\d{1,18})");
 
-    /** A file with the batches from {@code first} to {@code last}, both included. */
+    /**
+     * A merged file, with the batches from {@code first} to {@code last}, both included. {@code fromMillis} is when the
+     * first batch was read from the cluster.
+     */
     record Merged(long first, long last, long fromMillis) {
         String name() {
             return String.format(Locale.ROOT, "%s/%012d-%012d-%d", MERGED, first, last, fromMillis);
@@ -51,9 +54,9 @@ final class BackupLog {
     }
 
     /**
-     * The files at one time. A batch may be both in the tail and in a merged file.
+     * The files of the log at one point in time. A batch may be both in the tail and in a merged file.
      *
-     * @param merged by their first batch
+     * @param merged the merged files, by the number of their first batch
      */
     record Listing(NavigableSet<Long> tail, NavigableMap<Long, Merged> merged) {
         /** The number of the oldest batch; {@link Long#MAX_VALUE} if there is none. */
@@ -66,7 +69,10 @@ final class BackupLog {
             return lastBefore(Long.MAX_VALUE);
         }
 
-        /** The first batch of the files after the one with this batch; {@link Long#MAX_VALUE} if there is none. */
+        /**
+         * The number of the first batch after the file that holds batch {@code sequence}; {@link Long#MAX_VALUE} if
+         * there is none.
+         */
         private long firstAfter(long sequence) {
             long end = mergedWith(sequence).map(Merged::last).orElse(sequence);
             return Math.min(
@@ -74,7 +80,7 @@ final class BackupLog {
                     Optional.ofNullable(merged.higherKey(end)).orElse(Long.MAX_VALUE));
         }
 
-        /** The last batch of the files before the one with this batch; 0 if there is none. */
+        /** The number of the last batch before the file that holds batch {@code sequence}; 0 if there is none. */
         private long lastBefore(long sequence) {
             long start = mergedWith(sequence).map(Merged::first).orElse(sequence);
             return Math.max(
@@ -95,7 +101,8 @@ final class BackupLog {
         }
 
         /**
-         * The first batch of a group from which on the log has all changes since a time, or else the oldest batch.
+         * The number of the batch at which to start reading, to see all changes since {@code millis}. This is the first
+         * batch of the newest group that began early enough, allowing for clock skew, or else the oldest batch.
          *
          * @param newest the header of a batch in the newest group
          */
@@ -115,15 +122,15 @@ final class BackupLog {
     /**
      * The end of the log.
      *
-     * @param newest the newest batch that can be read
-     * @param ofGroup the first batch of its group
+     * @param newest the header of the newest batch that can be read
+     * @param ofGroup the header of the first batch of that batch's group, which has the checkpoint
      */
     record Head(Listing listing, Header ofGroup, Header newest) {
         LogBatch.Checkpoint checkpoint() {
             return ofGroup.checkpoint().orElseThrow();
         }
 
-        /** When the oldest batch was read; 0 if that is unknown. */
+        /** When the oldest batch of the log was read from the cluster, in Unix milliseconds; 0 if that is unknown. */
         long firstMillis() {
             long first = listing.first();
             return first == ofGroup.sequence()
@@ -192,7 +199,7 @@ final class BackupLog {
         }
     }
 
-    /** Reads from a batch to the last one in the listing. */
+    /** Returns a reader for the batches from number {@code from} to the last one in the listing. */
     Reader read(Listing listing, long from) {
         return new Reader(listing, from, listing.last());
     }
@@ -200,7 +207,8 @@ final class BackupLog {
     /** Returns false, and changes nothing, if the log has a batch with this number already. */
     boolean append(LogBatch batch) throws IOException {
         long sequence = batch.header().sequence();
-        // Another writer may have written, merged and deleted this number. It has then deleted the previous one too.
+        // A free file name is no proof: another writer may have written this batch, merged it, and deleted it from the
+        // tail. That writer has then deleted the previous batch too, so check the listing in that case.
         if (!storage.exists(tailName(sequence - 1)) && list().last() >= sequence) {
             return false;
         }
@@ -211,10 +219,11 @@ final class BackupLog {
     }
 
     /**
-     * Merges the groups before that of {@code newest}, which also verifies them. A corrupt group stays in the tail. If
-     * this is interrupted, the next call completes it.
+     * Merges each group that precedes the group of {@code newest} into one file, which also verifies its batches. A
+     * corrupt group stays in the tail. If this is interrupted, the next call completes the work.
      *
-     * @return a time since which the log has no corrupt group; 0 if none was found
+     * @return the time, in Unix milliseconds, at which the group after the newest corrupt group began; 0 if no corrupt
+     *     group was found
      */
     long merge(Header newest, Consumer<Corrupt> onCorrupt) throws IOException {
         var listing = list();
@@ -239,7 +248,7 @@ final class BackupLog {
             }
             last = listing.tail().lower(first);
         }
-        // In ascending order, on which append() relies.
+        // Delete in ascending order, because append() relies on that.
         for (long sequence : listing.tail()) {
             if (listing.mergedWith(sequence).isPresent()) {
                 storage.delete(tailName(sequence));
@@ -259,7 +268,7 @@ final class BackupLog {
         }
     }
 
-    /** Deletes the files before the first batch of a group, the oldest first. */
+    /** Deletes all files before the group whose first batch has the number {@code group}, the oldest first. */
     void deleteBefore(Listing listing, long group) throws IOException {
         for (long sequence : listing.tail().headSet(group)) {
             storage.delete(tailName(sequence));

@@ -15,14 +15,15 @@ import java.util.function.Consumer;
 /**
  * The progress of a backup, aggregated across its threads. Thread-safe.
  *
- * <p>The final size is an estimate. A partition counts with the size of its store until the position of its keys or
- * changes allows an extrapolation. The partitions that have not started are scaled like those that have.
+ * <p>The final size is an estimate. A partition is first assumed to be as large as its store. Once enough of its keys
+ * or changes have been read, its size is extrapolated from their position. The store sizes of the partitions that have
+ * not started are scaled by the ratio seen in those that have.
  */
 public final class BackupProgress {
     /**
      * @param events the keys and changes that were read, including those of failed attempts
-     * @param bytes the size of what was written, including that of failed attempts
-     * @param done the bytes that were written, or verified in earlier backups
+     * @param bytes the number of bytes that were written, including those of failed attempts
+     * @param done the bytes that were written, plus the bytes of earlier backups that were verified
      * @param total the estimate of {@code done} at the end
      */
     public record State(int partitionsDone, int partitions, long events, long bytes, long done, long total) {}
@@ -37,7 +38,7 @@ public final class BackupProgress {
     private long events;
     private long bytes;
 
-    // Of the earlier backups.
+    // These two count the files of earlier backups on which this backup is based.
     private long bytesToVerify;
     private long bytesVerified;
 
@@ -102,7 +103,7 @@ public final class BackupProgress {
         private long written;
         private long expected;
 
-        // The origin of the extrapolation.
+        // The first position that was read, and the bytes written by then. The size is extrapolated from this point.
         private long firstPosition = NONE;
         private long writtenAtFirstPosition;
 
@@ -116,7 +117,12 @@ public final class BackupProgress {
             add(segment.events(), segment.bytes(), expected);
         }
 
-        /** @param isIncremental false if changes only make the rows of a full backup consistent */
+        /**
+         * Counts a record that was written, and updates the estimate of the partition's size.
+         *
+         * @param isIncremental true for an incremental backup. In a full backup, changes only serve to make the rows
+         *     consistent, and say nothing about the progress
+         */
         void read(BackupBegin begin, BackupRecord record, long fileBytes, boolean isIncremental) {
             if (record.hasBegin() && begin.getWhole() && !begin.getContinued()) {
                 firstPosition = NONE;

@@ -32,9 +32,10 @@ import java.util.regex.Pattern;
  *   log/                                         the changes that a continuous backup ships: see {@link BackupLog}
  * </pre>
  *
- * <p>Concurrent runs are safe without a lock or a clock. Each takes the number after the newest manifest, and writes to a
- * directory with a random name. Its last step creates the manifest, which only one run can do for each number. So a
- * directory whose number is taken, and which that manifest does not name, can never become a backup, and may be deleted.
+ * <p>Concurrent runs are safe without a lock or a clock. Each run takes the number after the newest manifest, and
+ * writes to a directory with a random name. Its last step creates the manifest, which only one run can do for each
+ * number. So if a manifest exists for a directory's number but names another directory, the directory can never become
+ * a backup, and may be deleted.
  */
 public final class BackupRepository implements Closeable {
     private static final Pattern MANIFEST = Pattern.compile("\\d{6,9}\\.json");
@@ -44,8 +45,9 @@ public final class BackupRepository implements Closeable {
     /**
      * A run that has begun, with what is needed to resume it.
      *
-     * @param tables without files
-     * @param format a resumed run keeps it. Release 0.1.0 does not store it
+     * @param tables the definitions of the tables to back up, without files
+     * @param format the format of the files, which a resumed run keeps. Release 0.1.0 does not store it, so null is
+     *     read as that release's format
      */
     record Begun(
             String directory,
@@ -65,14 +67,14 @@ public final class BackupRepository implements Closeable {
     }
 
     /**
-     * The content of a repository at one time.
+     * The content of a repository at one point in time.
      *
-     * @param manifests of the complete backups, by ascending number
+     * @param manifests the manifests of the complete backups, by ascending number
      * @param unreadable the manifests that are corrupt or of an unknown format, by number
-     * @param directories of all runs, complete or not
+     * @param directories the directories of all runs, complete or not
      */
     public record Catalog(List<Manifest> manifests, SortedMap<Integer, Corrupt> unreadable, List<String> directories) {
-        /** The highest number that is taken; 0 if there is none. */
+        /** The highest backup number that has a manifest, readable or not; 0 if there is none. */
         public int newest() {
             int readable = manifests.isEmpty()
                     ? 0
@@ -81,7 +83,7 @@ public final class BackupRepository implements Closeable {
         }
 
         /**
-         * Empty if there is no such backup.
+         * The manifest of the backup with this number; empty if there is no such backup.
          *
          * @throws Corrupt if its manifest is unreadable
          */
@@ -114,7 +116,7 @@ public final class BackupRepository implements Closeable {
 
     /**
      * @param location a directory, or {@code s3://BUCKET/PREFIX}
-     * @param environment has the {@code AWS_*} variables for S3
+     * @param environment the process's environment variables, of which those named {@code AWS_*} configure S3
      * @throws ConfigException if the location or a variable is invalid
      */
     public static BackupRepository open(String location, Map<String, String> environment) {
@@ -145,10 +147,12 @@ public final class BackupRepository implements Closeable {
     }
 
     /**
-     * The backups of a new, empty cluster must neither hide nor delete those that it is to be restored from.
+     * Rejects a repository that holds the backups of another cluster. Otherwise the backups of a new, empty cluster
+     * could hide or delete the backups from which that cluster is to be restored.
      *
-     * @param stored the cluster of a backup in this repository
-     * @throws BackupException.Mismatch if it is not the cluster that is being backed up
+     * @param stored the cluster id of a backup in this repository
+     * @throws BackupException.Mismatch if {@code stored} is not {@code clusterId}, the id of the cluster that is being
+     *     backed up
      */
     void checkCluster(String stored, String clusterId) {
         if (!stored.equals(clusterId)) {
@@ -166,7 +170,8 @@ public final class BackupRepository implements Closeable {
             try {
                 manifests.add(manifest(number));
             } catch (Corrupt corrupt) {
-                // Otherwise the retention of another run has just deleted it.
+                // If the manifest no longer exists, it is not corrupt: the retention of another run has just deleted
+                // it.
                 if (storage.exists(manifestName(number))) {
                     unreadable.put(number, corrupt);
                 }
@@ -222,9 +227,10 @@ public final class BackupRepository implements Closeable {
      * @throws BackupException if another run has completed first
      */
     void complete(Manifest manifest, BackupFormat format) throws IOException {
-        // The name alone is no proof: for a very slow run, retention may have freed it again.
+        // A free manifest name is no proof that no other run has completed. If this run was very slow, retention may
+        // have deleted the other run's manifest already.
         checkNotOvertaken(manifest.number());
-        // If a response was lost, the retry finds its own manifest.
+        // If the storage's response was lost, the retried request finds the manifest that this run has written.
         if (!ChecksummedJson.create(storage, manifestName(manifest.number()), format, manifest)
                 && !manifest(manifest.number()).equals(manifest)) {
             throw overtaken();
@@ -248,7 +254,7 @@ public final class BackupRepository implements Closeable {
         storage.delete(manifestName(number));
     }
 
-    /** @param name of a manifest or a directory */
+    /** Returns the backup number with which the name of a manifest or of a backup directory begins. */
     static int numberOf(String name) {
         return Integer.parseInt(name.split("\\D", 2)[0]);
     }

@@ -14,7 +14,10 @@ import java.util.concurrent.CompletableFuture;
 
 /** The keys of one table in a backup. The stored rows of a collection are decoded into elements. Not thread-safe. */
 final class BackupRows implements Pump.Source<BackupRows.Key> {
-    /** The origin of rows. It has their expiry time, which is absolute, unlike a row's time to live. */
+    /**
+     * The key that a row belongs to. It carries the key's absolute expiry time, because a {@link Row} only has a
+     * relative time to live.
+     */
     record Key(ByteString name, OptionalLong expiresAtMillis) {
         static Key of(Event event) {
             return new Key(

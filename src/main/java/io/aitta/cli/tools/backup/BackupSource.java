@@ -32,8 +32,8 @@ public interface BackupSource {
     ClusterData clusterData();
 
     /**
-     * Returns partitions with their sizes and the state of their replicas, which only serve to estimate the time that
-     * is left, and to pass over idle partitions. Any may be missing.
+     * Returns partitions with their sizes and the state of their replicas. These only serve to estimate the time that
+     * is left, and to skip idle partitions, so any partition may be missing from the result.
      *
      * @param table empty for all tables
      */

@@ -20,11 +20,11 @@ interface BackupStorage extends Closeable {
         boolean commit() throws IOException;
     }
 
-    /** The path or URL of a file, for messages; that of the storage for the empty name. */
+    /** The path or URL of a file, for messages. For the empty name, the path or URL of the storage itself. */
     String locate(String name);
 
     /**
-     * The names of the files and directories in a directory, without its own name and in any order.
+     * The names of the files and directories in a directory, relative to that directory and in any order.
      *
      * @param directory empty for the top level. If it does not exist, the list is empty
      */
@@ -43,7 +43,10 @@ interface BackupStorage extends Closeable {
     /** Deletes all files below a directory, including those that were never committed. */
     void deleteDirectory(String name) throws IOException;
 
-    /** Discards what killed processes have left of files below a directory, where a listing does not show it. */
+    /**
+     * Discards the incomplete uploads that killed processes have left below a directory, and that {@link #list} does
+     * not show.
+     */
     void abortUploads(String directory) throws IOException;
 
     /**

@@ -67,7 +67,10 @@ public final class BackupVerifier {
                 !catalog.unfinished().isEmpty());
     }
 
-    /** The size of the log is not known in advance, so the total grows with it. */
+    /**
+     * Verifies the log of a continuous backup. Its size is not known in advance, so the reported total grows as the log
+     * is read.
+     */
     private void verifyLog() throws IOException {
         var log = repository.log();
         var listing = log.list();

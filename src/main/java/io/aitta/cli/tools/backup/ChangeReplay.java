@@ -33,7 +33,10 @@ final class ChangeReplay {
 
     @FunctionalInterface
     private interface Changes {
-        /** @param mayLackKey whether the rows may lack the key of a change that needs it */
+        /**
+         * @param mayLackKey whether the changed key may be missing from the rows so far. If false, a missing key means
+         *     that the backup is corrupt
+         */
         void accept(EventReader source, Event change, boolean mayLackKey) throws IOException, RocksDBException;
     }
 
@@ -47,16 +50,17 @@ final class ChangeReplay {
     private final ChangedKeys changed;
     private final Closer resources = Closer.create();
 
-    /** Null until it is needed. */
+    /** The temporary database; null until it is needed. */
     private ReplayedRows database;
 
     /**
      * @param temporary the directory in which the database is created
-     * @param slots those of the partition. Files from before a split have the events of others too
+     * @param slots the slots of the partition. Files from before a split also have events of other slots, which are
+     *     skipped
      * @param links a full backup, followed by incremental ones. Empty for a table that only the log has
-     * @param logged the changes that follow those files
+     * @param logged the changes from the log of a continuous backup that follow those files; empty if no log is used
      * @param untilMillis later changes are left out; in Unix milliseconds
-     * @param progress is called after each record. Its arguments add up to the size of the files
+     * @param progress is called after each record with a number of bytes. These numbers add up to the size of the files
      */
     ChangeReplay(
             BackupStorage storage,
@@ -158,7 +162,10 @@ final class ChangeReplay {
         return isInSlots(event) && !changed.mayContain(event.getKey()) && !changed.isInDeletedRange(event.getKey());
     }
 
-    /** Slots are only ever divided, so a range deletion covers all of these or none. */
+    /**
+     * Whether an event affects the slots that are being restored. Slot ranges are only ever divided, so a range
+     * deletion covers either all of these slots or none.
+     */
     private boolean isInSlots(Event event) {
         return event.getKind() == Event.Kind.KIND_RANGE_DELETED
                 ? slots.overlaps(new SlotRange(event.getFirstSlot(), event.getLastSlot()))
@@ -198,21 +205,28 @@ final class ChangeReplay {
         }
     }
 
-    /** The rows of such a backup may lack a key that a later one of its changes deletes or creates. */
+    /**
+     * Whether the link is a full backup that was read from several snapshots. Its rows may then be newer than some of
+     * its changes, so a change may refer to a key that the rows lack, because a later change has deleted it.
+     */
     private static boolean hasSeveralSnapshots(Link link) {
         return link.file().holdsAllData() && link.file().segments().size() > 1;
     }
 
     /**
-     * A full backup has the rows of all collections first, and then their keys with the types, in the same order. This
-     * is a second reader, which passes over the rows while the first one passes over the keys. Only the rows of a packed
-     * collection directly precede its key, and come from the first reader.
+     * Restores the collections that have no changes. A full backup has the rows of all collections first, and then
+     * their keys with the types, in the same order. So this class is a second reader of the same file: it reads the
+     * rows while the main reader reads the keys. The exception is a packed collection, whose rows directly precede its
+     * key, and come from the main reader.
      */
     private final class UnchangedCollections implements AutoCloseable {
         private final Link full;
         private final SegmentEvents events;
 
-        /** The event that was read last, if it belongs to a later collection. */
+        /**
+         * The event that was read ahead and not returned yet, because it belongs to a later collection; null if there
+         * is none.
+         */
         private Event ahead;
 
         /** The rows of the packed collection whose key comes next; null if there is none. */

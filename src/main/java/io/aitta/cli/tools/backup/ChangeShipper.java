@@ -30,9 +30,9 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
 /**
- * Appends the cluster's new changes to a {@link BackupLog}, one batch in each round. Its positions advance only with a
- * batch that is stored, and it rebuilds them from the log's newest group. So a round that fails, and a process that is
- * killed, lose nothing: the next round reads the same changes from the binlogs again.
+ * Appends the cluster's new changes to a {@link BackupLog}, one batch in each round. The shipper's positions in the
+ * binlogs advance only when a batch has been stored, and it rebuilds them from the log's newest group. So nothing is
+ * lost if a round fails or the process is killed: the next round reads the same changes from the binlogs again.
  *
  * <p>A table is <i>attached</i> when the shipper takes the current positions of its partitions. That happens at the
  * start of the log, and when a binlog has lost changes that were not shipped. It leaves a {@link Gap}, after which a
@@ -42,7 +42,7 @@ import java.util.function.Consumer;
  * <p>One thread calls {@link #ship}. The other methods are thread-safe.
  */
 final class ChangeShipper implements AutoCloseable {
-    /** Beyond this number, the oldest gaps are combined. */
+    /** The maximum number of gaps in a checkpoint. Beyond it, the two oldest gaps are combined into one. */
     private static final int MAX_GAPS = 100;
 
     /** The end of the log, as far as this shipper knows. */
@@ -59,7 +59,7 @@ final class ChangeShipper implements AutoCloseable {
     /** Users and scripts that wait for the next batch; null if there are none. */
     private final AtomicReference<ClusterData> clusterData = new AtomicReference<>();
 
-    /** Null until a batch has been read or written. */
+    /** The end of the log; null until a batch has been read or written. */
     private volatile Progress progress;
 
     private Topology newestTopology = Topology.getDefaultInstance();
@@ -69,13 +69,16 @@ final class ChangeShipper implements AutoCloseable {
     private long logBytes;
     private long logBytesBeforeGroup;
 
-    /** By name, with the positions after the newest batch. */
+    /** The tables that the log follows, by name, with their binlog positions after the newest batch. */
     private SortedMap<String, LoggedTable> tables = new TreeMap<>();
 
-    /** The tables that must be attached again. */
+    /** The names of the tables that must be attached again, because changes of theirs are missing from the log. */
     private final Set<String> lost = new HashSet<>();
 
-    /** For each partition, the time before which all its writes are in the log. The default is that of its table. */
+    /**
+     * For each partition, the time before which all its writes are in the log, in Unix milliseconds. For a partition
+     * without an entry, the newest batch's time for the table applies.
+     */
     private Map<Id, Long> completeUntil = new HashMap<>();
 
     /** @param warnings may be called from any thread */
@@ -90,7 +93,7 @@ final class ChangeShipper implements AutoCloseable {
         this.poller = new PartitionPoller(source, tuning.batchBytes(), tuning.maxAlwaysRead(), warnings);
     }
 
-    /** Null before the first successful {@link #ship}. */
+    /** The end of the log; null before the first successful {@link #ship}. */
     Progress progress() {
         return progress;
     }
@@ -103,7 +106,7 @@ final class ChangeShipper implements AutoCloseable {
     /**
      * Runs one round. If it throws, it can be called again.
      *
-     * @return whether more changes are known to wait, so that the next round should follow at once
+     * @return whether more changes are known to be waiting, so that the next round should follow at once
      * @throws BackupException.Mismatch if the log belongs to another cluster or scope
      */
     boolean ship() throws IOException {
@@ -116,7 +119,8 @@ final class ChangeShipper implements AutoCloseable {
         if (progress != null) {
             checkSameBackup(progress.checkpoint(), topology);
         }
-        // In an older topology, which another node may still have, new tables would seem to be dropped.
+        // Never go back to an older topology, which another node may still have: tables created since would seem to
+        // have been dropped.
         if (topology.getEpoch() >= newestTopology.getEpoch()) {
             newestTopology = topology;
         }
@@ -193,7 +197,10 @@ final class ChangeShipper implements AutoCloseable {
         private final Topology topology;
         private final boolean startsLog = progress == null || needsCheckpoint && tables.isEmpty();
 
-        /** The tables in the topology, and the same with their positions before this batch. */
+        /**
+         * The tables to back up in this round, by name. {@link #followed} has the same tables, with their binlog
+         * positions before this batch.
+         */
         private final Map<String, Table> current = new HashMap<>();
 
         private final SortedMap<String, LoggedTable> followed = new TreeMap<>();
@@ -331,7 +338,11 @@ final class ChangeShipper implements AutoCloseable {
             }
         }
 
-        /** A batch follows each one with changes, because those may be newer than its {@code readMillis}. */
+        /**
+         * Whether to write a batch in this round. A batch with changes is always followed by another one, even an empty
+         * one, because its changes may be newer than its {@code readMillis}, and cannot be restored by time until a
+         * later batch covers them.
+         */
         private boolean isWorthABatch() {
             if (needsCheckpoint || !changes.isEmpty() || !followed.equals(tables)) {
                 return true;

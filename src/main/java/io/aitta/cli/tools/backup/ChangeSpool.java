@@ -21,8 +21,8 @@ import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 
 /**
- * The changes of a range of slots that a restore has taken from a {@link BackupLog}, in a temporary file. The file is
- * open only while it is used, because a restore may have thousands. Not thread-safe.
+ * A temporary file with the changes for one range of slots, which a restore has taken from a {@link BackupLog}. The
+ * file is open only while it is used, because a restore may have thousands of such files. Not thread-safe.
  */
 final class ChangeSpool {
     private final SlotRange slots;
@@ -93,7 +93,7 @@ final class ChangeSpool {
         return bytes;
     }
 
-    /** @param progress its arguments add up to about {@link #bytes} */
+    /** @param progress receives numbers of bytes as the file is read, which add up to about {@link #bytes} */
     EventReader read(LongConsumer progress) throws IOException {
         InputStream in =
                 file == null ? InputStream.nullInputStream() : new BufferedInputStream(Files.newInputStream(file));

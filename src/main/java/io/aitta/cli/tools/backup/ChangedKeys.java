@@ -9,8 +9,8 @@ import io.aitta.proto.v1.Event;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The keys that a restore's changes affect, in bounded memory. It may report too many keys as changed, which only sends
- * them through the temporary database. Not thread-safe.
+ * The set of keys that the changes in a restore affect, in bounded memory: a Bloom filter, plus the deleted key ranges.
+ * It may report an unchanged key as changed, which only sends that key through the temporary database. Not thread-safe.
  */
 final class ChangedKeys {
     /** The filter for this many keys takes 120 MB. With more keys, its rate of false positives rises. */
@@ -18,7 +18,7 @@ final class ChangedKeys {
 
     private static final double FALSE_POSITIVES = 0.01;
 
-    /** The limit for the bounds of all deleted ranges. Beyond it, every key counts as changed. */
+    /** The memory limit for the start and end keys of all deleted ranges. Beyond it, every key counts as changed. */
     private static final long MAX_RANGE_BYTES = 32 << 20;
 
     private static final int RANGE_OVERHEAD_BYTES = 200;
@@ -57,12 +57,15 @@ final class ChangedKeys {
         return !isEmpty && (rangeBytes > MAX_RANGE_BYTES || keys.mightContain(key));
     }
 
-    /** Exact for each key for which {@link #mayContain} is false. */
+    /** Whether a range deletion covers the key. The result is exact if {@link #mayContain} is false for the key. */
     boolean isInDeletedRange(ByteString key) {
         return !deleted.isEmpty() && deleted.contains(comparable(key));
     }
 
-    /** With one character for each byte, strings are ordered as keys are. */
+    /**
+     * Converts a key to a string with one character for each byte, so that the strings sort in the same order as the
+     * keys.
+     */
     private static String comparable(ByteString key) {
         return key.toString(StandardCharsets.ISO_8859_1);
     }

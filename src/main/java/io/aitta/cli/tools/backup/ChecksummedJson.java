@@ -38,7 +38,10 @@ final class ChecksummedJson {
                     .addDeserializer(User.class, new MessageReader<>(User.getDefaultInstance()))
                     .addDeserializer(StoredScript.class, new MessageReader<>(StoredScript.getDefaultInstance())));
 
-    /** Protobuf prints a message, so that a backup has every field without naming it. */
+    /**
+     * Writes a protobuf message in protobuf's JSON mapping, so that a backup has all of the message's fields without
+     * this code listing them.
+     */
     private static final class MessageWriter extends JsonSerializer<Message> {
         @Override
         public void serialize(Message message, JsonGenerator out, SerializerProvider unused) throws IOException {
@@ -100,7 +103,7 @@ final class ChecksummedJson {
         }
     }
 
-    /** Encodes content for a file that has a checksum of its own. */
+    /** Encodes content as plain JSON, without format and checksum, for a file that has a checksum of its own. */
     static byte[] encode(Object content) throws IOException {
         return MAPPER.writeValueAsBytes(content);
     }

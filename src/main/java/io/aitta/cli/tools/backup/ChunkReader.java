@@ -26,12 +26,12 @@ final class ChunkReader implements AutoCloseable {
     /** The maximum record size. A typical record holds about 256 KiB, or one log entry. */
     private static final int MAX_RECORD_BYTES = SizeLimits.ENTRY;
 
-    /** Data that cannot be compressed grows a little. */
+    /** The maximum size of a record after compression. Data that cannot be compressed grows a little. */
     private static final int MAX_COMPRESSED_BYTES = MAX_RECORD_BYTES + MAX_RECORD_BYTES / 100;
 
     private static final int BUFFER_BYTES = 1 << 20;
 
-    /** What a segment says about itself. */
+    /** Describes a segment that was read to its end: its manifest entry, and its first and last records. */
     record Summary(Segment segment, BackupBegin begin, BackupEnd end) {}
 
     private final String file;
@@ -149,14 +149,17 @@ final class ChunkReader implements AutoCloseable {
         return null;
     }
 
-    /** Counts the changes in a record, or in a full backup its keys. The rows of collections and large strings are none. */
+    /**
+     * Counts the changes in a record or, if it is a record of rows, its keys. The rows that hold the elements of a
+     * collection or the chunks of a large string do not count as keys.
+     */
     static long keysOrChanges(BackupBegin begin, BackupRecord record) {
         return record.getEvents().getEventsList().stream()
                 .filter(event -> !begin.getWhole() || event.getKind() != Event.Kind.KIND_FIELDS_CHANGED)
                 .count();
     }
 
-    /** Reads to the end of the file, which is the segment with this number. */
+    /** Reads and verifies the rest of the file, and describes it as the segment with this number. */
     Summary summary(int number) throws IOException {
         while (next() != null) {
             // Reading verifies the checksums.

@@ -39,7 +39,10 @@ final class ChunkWriter implements AutoCloseable {
         return magicBytes + HEADER_BYTES + payload.length;
     }
 
-    /** Completes the file after its last record. If another run has resumed this backup and was faster, its file stays. */
+    /**
+     * Commits the file after its last record. If another run has resumed the same backup and committed this segment
+     * first, that run's file is kept.
+     */
     void finish() throws IOException {
         out.commit();
     }

@@ -6,10 +6,11 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * What a cluster has besides its tables. Every backup of a whole cluster has all of it.
+ * What a cluster stores besides its tables: users and Lua scripts. Every backup of a whole cluster has all of them,
+ * even an incremental one.
  *
- * @param users those stored in the cluster, with the hashes of their tokens
- * @param scripts those of each owner, the oldest first
+ * @param users the users that are stored in the cluster (not those of a token file), with the hashes of their tokens
+ * @param scripts the stored scripts; the scripts of each owner are listed oldest first
  */
 public record ClusterData(List<User> users, List<StoredScript> scripts) {
     public static final ClusterData NONE = new ClusterData(List.of(), List.of());
@@ -21,7 +22,7 @@ public record ClusterData(List<User> users, List<StoredScript> scripts) {
         scripts = List.copyOf(scripts);
     }
 
-    /** A resumed backup keeps the file that it has. */
+    /** Writes the file into a backup's directory. If the file exists, because the backup was resumed, it is kept. */
     void writeTo(BackupStorage storage, String directory, BackupFormat format) throws IOException {
         ChecksummedJson.create(storage, directory + FILE, format, this);
     }

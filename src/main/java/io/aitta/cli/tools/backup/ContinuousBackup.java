@@ -37,7 +37,10 @@ public final class ContinuousBackup implements AutoCloseable {
     /** The shortest time between two full backups, unless the log has a gap. It limits their number to 8,760 a year. */
     public static final Duration MIN_FULL_INTERVAL = Duration.ofHours(1);
 
-    /** The longest time between two full backups. A restore then reads about 1,000 files of a quiet cluster's log. */
+    /**
+     * The longest time between two full backups. With it, a restore reads at most about 1,000 log files of a quiet
+     * cluster.
+     */
     private static final Duration MAX_FULL_INTERVAL = Duration.ofDays(7);
 
     /** A log of this size is replayed within seconds, so a full backup would not shorten a restore noticeably. */
@@ -57,10 +60,12 @@ public final class ContinuousBackup implements AutoCloseable {
     /**
      * Sizes that only tests change.
      *
-     * @param batchBytes about the most changes in a batch
-     * @param groupAge the time after which the next batch starts a new group. So does {@code groupBytes}
+     * @param batchBytes the approximate limit on the size of the changes in one batch
+     * @param groupAge the age of a group at which the next batch starts a new group. A new group also starts when the
+     *     group's size reaches {@code groupBytes}
      * @param idleInterval the time between batches while nothing changes
-     * @param maxAlwaysRead with more partitions, those without new log entries are not read
+     * @param maxAlwaysRead up to this many partitions, all are read in each round. With more partitions, those without
+     *     new log entries are skipped
      */
     record Tuning(long batchBytes, Duration groupAge, long groupBytes, Duration idleInterval, int maxAlwaysRead) {
         static final Tuning NORMAL = new Tuning(32 << 20, Duration.ofMinutes(10), 1 << 30, Duration.ofSeconds(10), 64);
@@ -71,7 +76,7 @@ public final class ContinuousBackup implements AutoCloseable {
         /** A full backup is complete. */
         void backedUp(Manifest backup);
 
-        /** Tells the cluster how far the backup is. Not called for a backup of tables only. */
+        /** Reports the progress of the backup to the cluster. Not called for a backup of tables only. */
         void record(RecordBackupRequest request);
 
         /** A sentence about a decision, or about a problem that does not stop the backup. */
@@ -84,7 +89,7 @@ public final class ContinuousBackup implements AutoCloseable {
         boolean run() throws IOException;
     }
 
-    /** The newest full backup, and the size that the log had when it began. */
+    /** The newest full backup, and the size in bytes that the log had when that backup began. */
     private record Base(Manifest manifest, long logBytesBefore) {}
 
     private final BackupRepository repository;
@@ -96,16 +101,19 @@ public final class ContinuousBackup implements AutoCloseable {
     private final CountDownLatch stopped = new CountDownLatch(1);
     private final AtomicReference<Throwable> fatal = new AtomicReference<>();
 
-    /** Null if there is no full backup, or it is not known yet. */
+    /** The newest full backup; null if there is none, or if it has not been looked up yet. */
     private volatile Base base;
 
     /** The full backup in progress, or the last one; null before the first. */
     private volatile BackupCreator creator;
 
-    /** The log has no corrupt group after this time. */
+    /** The time after which the log has no corrupt group, in Unix milliseconds; 0 if no corrupt group was found. */
     private volatile long intactSinceMillis;
 
-    /** The users and scripts that the shipper got last; null if it needs them again. */
+    /**
+     * The users and scripts that were last offered to the shipper; null if they must be offered again even if they are
+     * unchanged.
+     */
     private volatile ClusterData offered;
 
     private long mergedBefore;
@@ -136,8 +144,9 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     /**
-     * Runs until {@link #stop} is called, or the thread is interrupted. Any failure before the first batch is thrown, so
-     * that a wrong configuration shows at once. Later, only those are thrown that waiting cannot cure.
+     * Runs until {@link #stop} is called, or the thread is interrupted. Any failure before the first batch is thrown,
+     * so that a wrong configuration shows at once. Later failures are retried, and only thrown if waiting cannot cure
+     * them.
      *
      * @throws BackupException if the backup was rejected, or the location cannot be used
      * @throws AittaException if the cluster cannot be read at first, or rejects the token later
@@ -167,7 +176,10 @@ public final class ContinuousBackup implements AutoCloseable {
         }
     }
 
-    /** Rejects what could never succeed. */
+    /**
+     * Rejects a backup that could never succeed, for example because the cluster version is too old, or the location
+     * belongs to another cluster.
+     */
     void check() throws IOException {
         var topology = source.topology();
         if (!Feature.CONTINUOUS_BACKUP.isEnabledAt(topology.getClusterVersion())) {
@@ -175,7 +187,7 @@ public final class ContinuousBackup implements AutoCloseable {
         }
         var catalog = repository.catalog();
         catalog.manifests().forEach(backup -> repository.checkCluster(backup.clusterId(), topology.getClusterId()));
-        // A table that is dropped later may be created again.
+        // Require the table to exist only before the first backup. If it is dropped later, it may be created again.
         if (backupsOf(catalog).isEmpty()) {
             BackupCreator.tablesIn(topology, options.scope());
         }
@@ -221,7 +233,10 @@ public final class ContinuousBackup implements AutoCloseable {
         } while (pause(pauseNanos));
     }
 
-    /** The token is read at the start, so only a restart picks up a new one. */
+    /**
+     * Whether retrying cannot help. This includes an unknown token: the token is read at the start, so only a restart
+     * picks up a new one.
+     */
     private static boolean isPermanent(Exception failure) {
         return failure instanceof BackupException.Mismatch
                 || failure instanceof AittaException.Rejected rejected
@@ -269,7 +284,7 @@ public final class ContinuousBackup implements AutoCloseable {
         if (Math.abs(newest.readMillis() - catalogMillis) >= MIN_FULL_INTERVAL.toMillis()) {
             var catalog = repository.catalog();
             findBase(catalog, newest);
-            // A backup must not wait for a deletion that fails again and again.
+            // Set this first, so that a deletion that keeps failing does not keep the full backup from being made.
             catalogMillis = newest.readMillis();
             applyRetention(catalog, newest);
         }
@@ -280,7 +295,7 @@ public final class ContinuousBackup implements AutoCloseable {
         listener.note("making a full backup, because " + reason.get());
         Manifest made = backUp();
         base = new Base(made, newest.bytesBefore());
-        // A restore takes users and scripts from the backup, unless the log has later ones.
+        // Ship the users and scripts again: a restore takes them from the new backup, unless the log has later ones.
         offered = null;
         catalogMillis = 0;
         listener.backedUp(made);
@@ -314,14 +329,17 @@ public final class ContinuousBackup implements AutoCloseable {
                 .toList();
     }
 
-    /** The time since which the log is complete and intact. An earlier backup cannot be combined with the log's end. */
+    /**
+     * The time since which the log has neither gaps nor corrupt groups, in Unix milliseconds. A backup that started
+     * earlier cannot be rolled forward to the end of the log.
+     */
     private long completeSinceMillis() {
         return shipper.progress().checkpoint().gaps().stream()
                 .mapToLong(Gap::toMillis)
                 .reduce(intactSinceMillis, Math::max);
     }
 
-    /** Empty if no full backup is due. */
+    /** The reason why a full backup is due, for a message; empty if none is due. */
     private Optional<String> reasonForFullBackup(Header newest) {
         Base last = base;
         if (last == null) {
@@ -339,11 +357,11 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     /**
-     * Decides whether a full backup that the log continues should be replaced. When the log has become as large as the
-     * backup, a new one about halves what a restore reads. All full backups together then take no more than twice the
-     * space of the log, even if every change adds a key.
+     * Decides whether to make a new full backup, although the log has all changes since the last one. When those
+     * changes have become as large as the backup, a new backup about halves what a restore reads. All full backups
+     * together then take no more than twice the space of the log, even if every change adds a key.
      *
-     * @return empty if it should not
+     * @return the reason for a new full backup, for a message; empty if none is needed
      */
     static Optional<String> reasonToReplace(
             Duration age, long backupBytes, long logBytes, Optional<Duration> retention) {
@@ -417,7 +435,10 @@ public final class ContinuousBackup implements AutoCloseable {
         }
     }
 
-    /** Tells the cluster how far the backup is, and hands changed users and scripts to the shipper. */
+    /**
+     * Reports the progress of the backup to the cluster, and passes the users and scripts to the shipper if they have
+     * changed.
+     */
     boolean report() {
         record();
         if (!options.scope().tablesOnly()) {
@@ -430,7 +451,10 @@ public final class ContinuousBackup implements AutoCloseable {
         return false;
     }
 
-    /** The end of the log counts only if it can be restored, so the lag grows while a gap awaits its full backup. */
+    /**
+     * Reports to the cluster up to which time the backup can be restored. Nothing is reported while a gap in the log
+     * awaits a new full backup, so the lag that the cluster shows grows meanwhile.
+     */
     private void record() {
         Base last = base;
         long until = shipper.progress().newest().completeUntil(options.scope());

@@ -17,8 +17,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * How far the backup of one partition is, and which segment to read next. The state follows from the segments alone,
- * so a resumed run rebuilds it by adding them again. Not thread-safe.
+ * The progress of one partition's backup, and which segment to read next. The state follows from the segments alone, so
+ * a resumed run rebuilds it by adding them again. Not thread-safe.
  *
  * <p>Each segment of rows is read from a new snapshot, so no node holds a snapshot for long, and any node can continue.
  * If the partition was written between two such snapshots, the changes between their log indexes follow at once. The
@@ -34,16 +34,19 @@ final class CopyState {
     private final List<Segment> segments = new ArrayList<>();
     private final Map<Integer, Long> splits = new TreeMap<>();
 
-    /** Empty for a full backup. */
+    /** The earlier file on which this incremental backup is based; empty for a full backup. */
     private Optional<Link> base;
 
     /** The position up to which the segments have all changes. Null before the first segment of a full backup. */
     private BackupPosition reached;
 
-    /** Describes the state at which the changes must end. Null before the first segment. */
+    /**
+     * The end record that gives the log position which the changes must reach: that of the latest snapshot or, in an
+     * incremental backup, that of the first segment. Null before the first segment.
+     */
     private BackupEnd target;
 
-    /** Where the rows continue; empty if no more follow. */
+    /** The cursor at which the next segment of rows starts; empty if no more rows follow. */
     private ByteString cursor = ByteString.EMPTY;
 
     /** @param base only the changes since this file are copied, if the cluster still has them; empty for all data */
@@ -63,7 +66,9 @@ final class CopyState {
         return target == null ? base.isPresent() : !reached.equals(target.getPosition());
     }
 
-    /** Whether the node's changes, if it sends any, are those of an incremental backup. */
+    /**
+     * Whether this is an incremental backup, as opposed to a full backup, whose changes only make its rows consistent.
+     */
     boolean isIncremental() {
         return base.isPresent();
     }
@@ -76,7 +81,11 @@ final class CopyState {
                 .build();
     }
 
-    /** @param maxBytes 0 for no limit */
+    /**
+     * The request for the next segment: the missing changes if there are any, and otherwise the next rows.
+     *
+     * @param maxBytes the size limit of the segment; 0 for no limit
+     */
     ReadPartitionRequest nextRequest(long maxBytes) {
         var request = wholePartition().toBuilder().setMaxBytes(maxBytes);
         if (!lacksChanges()) {
@@ -121,7 +130,8 @@ final class CopyState {
         target = target == null ? end : target;
         long index = end.hasLastIndex() ? end.getLastIndex() : end.getPosition().getIndex();
         reached = target.getPosition().toBuilder().setIndex(index).build();
-        // A full backup is no base for a child: it lacks the rows that had left before they were read.
+        // Record splits only in an incremental backup. A full backup cannot be the base of a child, because it lacks
+        // the rows that had gone to the child before they were read.
         if (base.isPresent()) {
             splits.putAll(end.getSplitsMap());
         }

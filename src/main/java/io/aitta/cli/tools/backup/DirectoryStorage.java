@@ -19,7 +19,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Backups in a directory. Files are created only under a lock, so that no name is taken twice. */
+/**
+ * Stores backups in a local directory. Checking that a name is free and creating the file are two steps, so files must
+ * only be created while a {@link #lock} is held.
+ */
 record DirectoryStorage(Path root) implements BackupStorage {
     DirectoryStorage {
         root = root.toAbsolutePath().normalize();
@@ -103,7 +106,10 @@ record DirectoryStorage(Path root) implements BackupStorage {
         }
     }
 
-    /** Does nothing: the next attempt to create a file replaces what was left of it. */
+    /**
+     * Does nothing: the next attempt to create a file overwrites the {@code .part} file that an earlier attempt has
+     * left.
+     */
     @Override
     public void abortUploads(String directory) {}
 

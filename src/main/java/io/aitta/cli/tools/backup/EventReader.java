@@ -9,6 +9,6 @@ interface EventReader extends Closeable {
     /** Returns null after the last event. */
     Event next() throws IOException;
 
-    /** Returns an error that names the origin of the last event. */
+    /** Returns an exception that reports {@code problem}, and names the file or log from which the last event came. */
     BackupException.Corrupt corrupt(String problem);
 }

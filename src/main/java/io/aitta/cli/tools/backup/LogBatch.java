@@ -16,8 +16,8 @@ import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
- * What a continuous backup ships at one time: the new changes of all partitions. Immutable. All times are Unix
- * milliseconds by the cluster's clock.
+ * One batch of a continuous backup: the new changes of all partitions, which are shipped together. Immutable. All times
+ * are Unix milliseconds by the cluster's clock.
  *
  * <pre>
  *   "AITTALG1"
@@ -36,9 +36,10 @@ final class LogBatch {
     /**
      * A table that the log follows.
      *
-     * @param definition its name, epoch and options, without files
-     * @param attachedIn the batch since which the log has all changes of the table
-     * @param positions for each partition, where the changes continue. Empty until the table could be read once
+     * @param definition the table's name, creation epoch and options, without files
+     * @param attachedIn the number of the batch since which the log has all changes of the table
+     * @param positions by partition, the binlog position after which its changes continue. Empty until the table has
+     *     been read successfully once
      */
     record LoggedTable(TableBackup definition, long attachedIn, Map<Integer, Position> positions) {
         String name() {
@@ -53,13 +54,19 @@ final class LogBatch {
      */
     record Gap(long fromMillis, long toMillis, List<String> tables) {}
 
-    /** @param gaps in the order in which they were found. The first one is the time before the log began */
+    /**
+     * The state that the first batch of each group repeats, so that a reader need not read earlier groups.
+     *
+     * @param gaps the gaps of the log, in the order in which they were found. The first one is the time before the log
+     *     began
+     */
     record Checkpoint(String clusterId, Scope scope, List<Gap> gaps) {}
 
     /**
      * The changes of one partition in a batch.
      *
-     * @param splits for each child that was split off, the index after which its own binlog continues
+     * @param splits by the number of each child that was split off, the log index after which the child's own binlog
+     *     continues
      * @param bytes the size of the changes in the body
      */
     record Stream(String table, int partition, Position end, Map<Integer, Long> splits, int bytes) {}
@@ -69,14 +76,16 @@ final class LogBatch {
      * group has a checkpoint and the tables, so a reader can start there.
      *
      * @param sequence the number of the batch, from 1
-     * @param group the number of the first batch of its group
-     * @param groupMillis the {@code readMillis} of that batch
+     * @param group the number of the first batch of this batch's group
+     * @param groupMillis the {@code readMillis} of the group's first batch
      * @param readMillis a time just before the batch was read. With this batch, the log has every write that was
      *     acknowledged before that time, except in the tables that are behind
-     * @param behind an earlier such time for each table that could not be read to its end
+     * @param behind for each table whose binlogs could not be read to their end, the earlier time before which the log
+     *     has all its writes
      * @param topologyEpoch the epoch of the topology that the tables come from
      * @param bytesBefore the size of all earlier batches
-     * @param tables all tables, with their positions before this batch
+     * @param tables all tables, with their binlog positions before this batch; empty if they follow from the previous
+     *     batch
      */
     record Header(
             long sequence,
@@ -192,7 +201,7 @@ final class LogBatch {
         return header;
     }
 
-    /** The size in a file. */
+    /** The number of bytes that the batch takes in a file. */
     long bytes() {
         return (long) PREFIX_BYTES + encodedHeader.length + body.length;
     }

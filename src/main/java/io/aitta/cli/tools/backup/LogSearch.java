@@ -26,7 +26,7 @@ import java.util.stream.Collectors;
  * changes of one key. Times are Unix milliseconds by the cluster's clock. For one use by one thread.
  */
 public final class LogSearch {
-    /** Fewer deletions of single keys in one second and one batch are not reported. */
+    /** The minimum number of single-key deletions, within one second and one batch, that is reported as an accident. */
     public static final int MANY_DELETES = 1_000;
 
     /** The search ends early when it has found this many changes. */
@@ -34,10 +34,13 @@ public final class LogSearch {
 
     private static final Duration DEFAULT_PERIOD = Duration.ofHours(1);
 
-    /** Like findings that follow one another within this time are one, such as a flush in each partition. */
+    /**
+     * Findings of the same kind, table and key range are combined if they follow one another within this time. For
+     * example, one flush appears once in each partition.
+     */
     private static final long SAME_ACCIDENT_MILLIS = 2_000;
 
-    /** What has happened. The last five are found only in a search for a key. */
+    /** The kind of change that was found. The kinds from {@code SET} on are found only in a search for a key. */
     public enum Kind {
         FLUSH,
         DELETE_RANGE,
@@ -53,17 +56,22 @@ public final class LogSearch {
     /**
      * One accident, or one change of the wanted key.
      *
-     * @param millis when it began. For a dropped table, just after the last time at which the log has the table
-     * @param from with {@code to}, the range of DELETE_RANGE; otherwise both are empty
+     * @param millis when the change began. For a dropped table, this is just after the last time at which the log has
+     *     the table
+     * @param from for DELETE_RANGE, the start of the deleted key range, whose end is {@code to}; otherwise both are
+     *     empty
      * @param keys the number of keys for MANY_DELETES; otherwise 0
      */
     public record Finding(long millis, String table, Kind kind, ByteString from, ByteString to, long keys) {
-        /** The latest time at which a restore leaves it out. */
+        /** The latest time to which one can restore without including this change. */
         public long beforeMillis() {
             return millis - 1;
         }
 
-        /** The same for findings that differ only in their size, and in their time within this second. */
+        /**
+         * A key for grouping findings. It is equal for findings in the given second that differ only in their exact
+         * time and their number of keys.
+         */
         private Finding inSecond(long second) {
             return new Finding(second, table, kind, from, to, 0);
         }
@@ -76,16 +84,16 @@ public final class LogSearch {
     /**
      * What to search for.
      *
-     * @param key empty to search for accidents
-     * @param fromMillis empty for an hour before the end
-     * @param toMillis empty for the end of the log
+     * @param key the key whose changes are wanted; empty to search for accidents
+     * @param fromMillis the start of the period to search; empty for an hour before its end
+     * @param toMillis the end of the period to search; empty for the end of the log
      */
     public record Query(Scope scope, Optional<ByteString> key, OptionalLong fromMillis, OptionalLong toMillis) {}
 
     /**
      * The result of a search.
      *
-     * @param fromMillis with {@code toMillis}, the period that was searched
+     * @param fromMillis the start of the period that was searched, whose end is {@code toMillis}
      * @param findings the oldest first
      */
     public record Result(long fromMillis, long toMillis, List<Finding> findings) {}
@@ -95,7 +103,7 @@ public final class LogSearch {
     private final Consumer<String> warnings;
     private final List<Finding> ofKey = new ArrayList<>();
 
-    /** By {@link Finding#inSecond}. */
+    /** The accidents found so far, combined per second. The map's keys come from {@link Finding#inSecond}. */
     private final Map<Finding, Finding> accidents = new HashMap<>();
 
     private List<LoggedTable> tables = List.of();
@@ -231,7 +239,8 @@ public final class LogSearch {
     private List<Finding> findings() {
         var byTime = Comparator.comparingLong(Finding::millis).thenComparing(Finding::table);
         var all = new ArrayList<Finding>();
-        // For like findings: the position of the newest in the list, and the time of its last part.
+        // By table, kind and key range: the index of the newest such finding in the list, and the time of its last
+        // part.
         var positions = new HashMap<Finding, Integer>();
         var lastMillis = new HashMap<Finding, Long>();
         for (Finding part : accidents.values().stream().sorted(byTime).toList()) {

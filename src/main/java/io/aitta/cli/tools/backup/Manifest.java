@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
  * Describes one backup. It is written last: a backup without it is incomplete.
  *
  * @param number the backup's number, starting at 1
- * @param directory where its files are, in the repository
+ * @param directory the name of the directory in the repository that holds the backup's files
  * @param clusterId the cluster that was backed up
  * @param startedMillis when the backup started, in Unix milliseconds, by the cluster's clock. The backup has all writes
  *     that were acknowledged before that time
@@ -37,7 +37,7 @@ public record Manifest(
      * What is backed up or restored.
      *
      * @param table empty for all tables
-     * @param tablesOnly whether users and scripts are left out; always with a single table
+     * @param tablesOnly whether users and scripts are left out; always true if a single table is named
      */
     public record Scope(Optional<String> table, boolean tablesOnly) {
         public static final Scope CLUSTER = new Scope(Optional.empty(), false);
@@ -78,7 +78,10 @@ public record Manifest(
         return tables.stream().flatMap(table -> table.files().stream()).allMatch(PartitionFile::holdsAllData);
     }
 
-    /** The earliest time that can be restored from this backup, which has no later write. In Unix milliseconds. */
+    /**
+     * The earliest time that can be restored from this backup, in Unix milliseconds. The backup contains no write from
+     * after this time.
+     */
     long restorableFromMillis() {
         return tables.stream()
                 .flatMap(table -> table.files().stream())
@@ -95,7 +98,9 @@ public record Manifest(
                 .collect(Collectors.toSet());
     }
 
-    /** Returns the table that was created in this epoch; empty if the backup does not have it. */
+    /**
+     * Returns the table with this name that was created in this topology epoch; empty if the backup does not have it.
+     */
     Optional<TableBackup> table(String name, long epoch) {
         return tables.stream()
                 .filter(table -> table.name().equals(name) && table.epoch() == epoch)
@@ -105,10 +110,11 @@ public record Manifest(
     /**
      * A table in a backup.
      *
-     * @param epoch the epoch in which the table was created
-     * @param learners their number for each partition, by zone
-     * @param options all are set, so that they replace all those of an existing table
-     * @param files one for each partition, by their ids. Each slot is in one of them
+     * @param epoch the topology epoch in which the table was created
+     * @param learners the number of learners of each partition, by zone
+     * @param options the table's options. Every field is set, so that applying them replaces all options of an existing
+     *     table
+     * @param files one file for each partition, sorted by partition number. Each slot is in exactly one file
      */
     public record TableBackup(
             String name,
@@ -133,7 +139,10 @@ public record Manifest(
                     files);
         }
 
-        /** An option that was never set means zero, empty, or the first constant after UNSPECIFIED. */
+        /**
+         * Sets every option explicitly. An option that was never set gets its default: zero, empty, or the first enum
+         * constant after UNSPECIFIED.
+         */
         private static TableOptions withDefaults(TableOptions options) {
             var all = TableOptions.newBuilder();
             for (var field : TableOptions.getDescriptor().getFields()) {
@@ -168,9 +177,10 @@ public record Manifest(
     }
 
     /**
-     * One file of a partition's backup, with the records of one stream.
+     * One stored file of a partition's backup, with the records of one response stream from the cluster.
      *
-     * @param number its position among the partition's segments, starting at 0. The first ones may have been discarded
+     * @param number the segment's position among the partition's segments, starting at 0. The first segments may have
+     *     been discarded, if the partition's backup had to start again
      * @param changes whether it has changes from the binlog, instead of rows
      * @param events the number of changes, or of keys
      * @param bytes the size of the file, which is compressed
@@ -182,18 +192,20 @@ public record Manifest(
      * The backup of one partition. It is one logical file, which is stored in segments. A full backup has segments of
      * rows. If these were read at different log indexes, it also has the changes from the first index to the last.
      *
-     * @param slots those that the partition owned at the end of the file. Changes before a split may be of others too
-     * @param splits for each child that was split off during the changes, the index of that entry
+     * @param slots the slots that the partition owned at the end of the file. Changes from before a split may be in
+     *     other slots too
+     * @param splits by the number of each child that was split off during the changes, the log index of the split
      * @param base the number of the base backup; 0 if the file is a full backup. The first changes of a child
      *     are based on its parent's file in the same backup
-     * @param afterIndex the log index after which the changes start
+     * @param afterIndex the log index after which the changes start; 0 in a full backup
      * @param index the log index at which the file ends
-     * @param term the term of that entry
+     * @param term the Raft term at that log index
      * @param timestampMillis the time of the newest write, on the primary's clock; 0 if there was none
-     * @param events changes if there is a base, otherwise keys
+     * @param events the number of changes in an incremental backup, or of keys in a full backup
      * @param bytes the size of all segments
-     * @param crc32c that of the first segment
-     * @param segments in the order in which they were read. Release 0.1.0 lists none, and has one
+     * @param crc32c the checksum of the first segment
+     * @param segments the segments in the order in which they were read. A manifest of release 0.1.0 lists none, and
+     *     the file then has a single segment
      */
     public record PartitionFile(
             int partition,
@@ -219,7 +231,10 @@ public record Manifest(
             return base == 0;
         }
 
-        /** Where the changes of this partition continue, or those of a child among its {@link #splits}. */
+        /**
+         * The log index after which the next backup of partition {@code successor} continues, if that is this partition
+         * or a child among its {@link #splits}; otherwise empty.
+         */
         OptionalLong indexOf(int successor) {
             if (successor == partition) {
                 return OptionalLong.of(index);

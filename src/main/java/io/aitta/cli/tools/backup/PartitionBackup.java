@@ -45,15 +45,21 @@ final class PartitionBackup {
     }
 
     private static final long LONGEST_PAUSE_MILLIS = 2_000;
-    /** The retryable rejection reasons. The last two come from a node that has not learned the newest topology yet. */
-    private static final Set<ErrorReason> AGAIN = Set.of(
+    /**
+     * The reasons for which a rejected read is retried. The last two come from a node that has not learned the newest
+     * topology yet.
+     */
+    private static final Set<ErrorReason> RETRYABLE_REASONS = Set.of(
             ErrorReason.SCAN_EXPIRED,
             ErrorReason.TOKEN_EXPIRED,
             ErrorReason.BAD_PARTITIONS,
             ErrorReason.UPGRADE_NOT_FINALIZED);
     /** The maximum number of attempts to read a segment. */
     private static final int MAX_TRIES = 100;
-    /** After the binlog has lacked changes this often in one run, the partition is read from a single snapshot. */
+    /**
+     * A partition's backup starts again if the binlog no longer has the changes since its last segment. After this many
+     * restarts in one run, the partition is read from a single snapshot instead.
+     */
     private static final int MAX_RESTARTS = 2;
 
     private static final String SUMMARY = ".json";
@@ -94,7 +100,10 @@ final class PartitionBackup {
         return new Copy(begun, table, partition, base).run();
     }
 
-    /** Pauses before the topology is fetched again, unless that has been in vain for too long. */
+    /**
+     * Pauses before the topology is fetched again to find the child of a split. Throws if the backup has made no
+     * progress since {@code sinceNanos} for longer than the retry timeout.
+     */
     void awaitTopology(long sinceNanos) {
         if (System.nanoTime() - sinceNanos > timeout.retry().toNanos()) {
             throw new BackupException("a partition was split, but the topology does not show it; --resume tries again");
@@ -102,10 +111,10 @@ final class PartitionBackup {
         pause(timeout.firstPause().toMillis());
     }
 
-    private static boolean mayHelp(AittaException failure) {
+    private static boolean isRetryable(AittaException failure) {
         return !(failure instanceof Rejected rejected)
                 || rejected.kind() == Rejected.Kind.EXHAUSTED
-                || AGAIN.contains(rejected.reason());
+                || RETRYABLE_REASONS.contains(rejected.reason());
     }
 
     private void pause(long millis) {
@@ -169,7 +178,10 @@ final class PartitionBackup {
             return state.file();
         }
 
-        /** Returns the segments that the new one replaces. */
+        /**
+         * Copies the segment with this number unless its file exists, and verifies it. Returns the earlier segments
+         * that it makes obsolete.
+         */
         private List<Segment> addSegment(int number) throws IOException {
             if (!storage.exists(name(number))) {
                 writeWithRetries(nextRequest(), name(number));
@@ -180,7 +192,7 @@ final class PartitionBackup {
             }
             var discarded = state.add(summary);
             if (!state.isComplete()) {
-                // So a resumed run need not read the segment again.
+                // Store the summary, so that a resumed run need not read the segment again.
                 ChecksummedJson.create(storage, name(number) + SUMMARY, begun.format(), summary);
             }
             if (!discarded.isEmpty() && restarts++ < MAX_RESTARTS) {
@@ -217,7 +229,7 @@ final class PartitionBackup {
                     checkStopped();
                     boolean late = System.nanoTime() - lastRecordNanos
                             >= timeout.retry().toNanos();
-                    if (!mayHelp(failure) || late || tries >= MAX_TRIES) {
+                    if (!isRetryable(failure) || late || tries >= MAX_TRIES) {
                         throw failure;
                     }
                     progress.warn("a segment of " + describe() + " is read again: " + failure.messageWithReason());

@@ -51,13 +51,19 @@ final class PartitionPoller implements AutoCloseable {
     /** How long a read waits for a silent node, and for how long a poll starts further reads. */
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
-    /** A large log entry may need longer on a slow link. So a partition's timeout doubles when it expires, up to this. */
+    /**
+     * The maximum timeout of a read. A large log entry may need longer than {@link #TIMEOUT} on a slow link, so a
+     * partition's timeout doubles each time that it expires.
+     */
     private static final Duration MAX_TIMEOUT = Duration.ofSeconds(40);
 
     /** The cluster lists the live state of at most this many partitions in one response. */
     private static final int MAX_LISTED = 4_096;
 
-    /** A partition of one incarnation of a table. */
+    /**
+     * Identifies a partition. {@code epoch} is the topology epoch in which its table was created, which tells the table
+     * from a dropped one of the same name.
+     */
     record Id(String table, long epoch, int partition) {}
 
     /** A partition, and the position after which its changes are wanted. */
@@ -73,8 +79,8 @@ final class PartitionPoller implements AutoCloseable {
      * The changes of a partition.
      *
      * @param frames the changes as {@link EventFrames}
-     * @param cutOffAtMillis empty if the partition was read to its end. Otherwise only all changes with an earlier
-     *     timestamp are included
+     * @param cutOffAtMillis empty if the partition's binlog was read to its end. Otherwise the read stopped early, and
+     *     is complete only for the changes with a timestamp before this one
      */
     record Changes(Stream stream, byte[] frames, OptionalLong cutOffAtMillis) implements Outcome {}
 
@@ -95,7 +101,10 @@ final class PartitionPoller implements AutoCloseable {
                     .setDaemon(true)
                     .build());
 
-    /** For each partition, the number of its last read. The partition that has waited longest is read first. */
+    /**
+     * For each partition, the value of {@link #reads} at its last read. The partition that has waited longest is read
+     * first.
+     */
     private final Map<Id, Long> lastReads = new ConcurrentHashMap<>();
 
     /** The timeouts of the partitions whose last read has timed out. */
@@ -104,9 +113,10 @@ final class PartitionPoller implements AutoCloseable {
     private final AtomicLong reads = new AtomicLong();
 
     /**
-     * @param batchBytes a poll starts no further reads when it has this much. It may return up to twice as much, and
-     *     one more log entry for each thread
-     * @param maxAlwaysRead with more partitions, those without new log entries are not read
+     * @param batchBytes a poll starts no further reads when it has collected this many bytes. It may return up to twice
+     *     as much, and one more log entry for each thread
+     * @param maxAlwaysRead up to this many partitions, all are read in each poll. With more partitions, those without
+     *     new log entries are skipped
      * @param warnings may be called from any thread
      */
     PartitionPoller(BackupSource source, long batchBytes, int maxAlwaysRead, Consumer<String> warnings) {
@@ -116,7 +126,10 @@ final class PartitionPoller implements AutoCloseable {
         this.warnings = warnings;
     }
 
-    /** Returns the outcome of each request. Those that have none did not fit into this poll. */
+    /**
+     * Returns the outcome of each request. A request is missing from the result if the poll reached its time or size
+     * limit first.
+     */
     Map<Request, Outcome> poll(List<Request> requests) throws IOException {
         var ids = requests.stream().map(Request::id).collect(Collectors.toSet());
         lastReads.keySet().retainAll(ids);
@@ -154,7 +167,10 @@ final class PartitionPoller implements AutoCloseable {
         return outcomes;
     }
 
-    /** A read wakes an idle Raft group to renew its lease. The nodes' reports do not, and one request gets them all. */
+    /**
+     * Fetches the log positions that the replicas report, to find the partitions that need no read. A read would wake
+     * an idle Raft group to renew its lease. The reports do not, and one request gets those of many partitions.
+     */
     private Map<Id, Partition> liveState(List<Request> requests) {
         var epochs = new HashMap<String, Long>();
         var sizes = new HashMap<String, Integer>();
@@ -162,7 +178,8 @@ final class PartitionPoller implements AutoCloseable {
             epochs.put(request.table().getName(), request.table().getCreatedEpoch());
             sizes.merge(request.table().getName(), 1, Integer::sum);
         }
-        // The list of all tables also has _meta, and may have a few new partitions.
+        // List all tables in one request if the response fits. Leave a margin, because that list also has _meta, and
+        // may have a few new partitions.
         List<Optional<String>> lists = sizes.size() > 1 && requests.size() < MAX_LISTED - PARALLEL
                 ? List.of(Optional.empty())
                 : sizes.keySet().stream()
@@ -184,8 +201,8 @@ final class PartitionPoller implements AutoCloseable {
     }
 
     /**
-     * Whether no write has been acknowledged after a position. Such a write would be in the logs of a majority of the
-     * voters, so that at least one of any majority would report it.
+     * Whether the replicas' reports prove that no write has been acknowledged after {@code position}. Such a write
+     * would be in the logs of a majority of the voters, so at least one voter of any majority would report it.
      */
     static boolean endsAt(Partition live, Position position) {
         var voters = live.getReplicasList().stream()
@@ -265,7 +282,7 @@ final class PartitionPoller implements AutoCloseable {
         var positions = new TreeMap<Integer, Position>();
         var slots = new HashMap<Integer, SlotRange>();
         for (int partition = 0; partition < table.getPartitions(); partition++) {
-            // The shortest stream that ends with a position: a single row.
+            // Only the position at the end of the stream is needed, so ask for the shortest stream: a single row.
             try (var reading = source.read(table, request(table, partition, 1).build())) {
                 BackupRecord record = reading.next(TIMEOUT);
                 while (!record.hasEnd()) {

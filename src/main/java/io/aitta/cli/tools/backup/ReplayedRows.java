@@ -17,12 +17,13 @@ import org.rocksdb.Slice;
 import org.rocksdb.WriteOptions;
 
 /**
- * The rows of one partition in a temporary database, while changes are applied to them. Each key has a row with its last
- * event. For a collection or a chunked string, that event's {@code index} is an id under which its rows are stored. So
- * removing a key only abandons them. Not thread-safe.
+ * The rows of one partition in a temporary database, while changes are applied to them. Each key has a database row
+ * with its last event. For a collection or a chunked string, that event's {@code index} field holds an id under which
+ * the elements or chunks are stored. So removing such a key need not delete its elements: they just become unreachable.
+ * Not thread-safe.
  */
 final class ReplayedRows implements AutoCloseable {
-    /** The id under which the keys are stored. */
+    /** The id that prefixes the database rows of the keys themselves. The ids of collections start above it. */
     private static final long KEYS = 0;
 
     private interface Visitor {
@@ -67,7 +68,8 @@ final class ReplayedRows implements AutoCloseable {
     void changeFields(Event event) throws RocksDBException, IOException {
         var before = find(event.getKey());
         long id = before == null || before.getKind() == Event.Kind.KIND_SET ? ++lastId : before.getIndex();
-        // A large string is logged whole when it is set, and its later changes are chunks.
+        // The binlog has a large string as a whole when it is set, but later changes to it as chunks. So split the
+        // value into chunks first.
         if (before != null && before.getKind() == Event.Kind.KIND_SET && isString(event)) {
             var chunks = new HashMap<ByteString, ByteString>();
             Chunks.split(before.getValue(), chunks::put);
@@ -126,7 +128,10 @@ final class ReplayedRows implements AutoCloseable {
                 && !header.getValue().isEmpty();
     }
 
-    /** The expiry times of a hash are stored after all its values, but are restored together with them. */
+    /**
+     * Adds a hash field's expiry time, if it has one, to the field's event. The expiry times of a hash are stored after
+     * all its values, but must be restored together with them.
+     */
     private void addExpiryTime(Event.Builder event, long id, ByteString name) throws RocksDBException {
         var timeRow = HashValue.timeRowOf(name);
         byte[] time = timeRow.isEmpty() ? null : database.get(row(id, timeRow.get()));
@@ -164,7 +169,7 @@ final class ReplayedRows implements AutoCloseable {
         }
     }
 
-    /** Null if the key does not exist. */
+    /** The last event of the key; null if the key does not exist. */
     private Event find(ByteString key) throws RocksDBException, IOException {
         byte[] row = database.get(row(KEYS, key));
         return row == null ? null : Event.parseFrom(row);

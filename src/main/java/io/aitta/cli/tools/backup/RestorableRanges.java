@@ -14,17 +14,20 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The times to which a continuous backup can restore. They follow from the manifests and the end of the log; whether the
- * files between are intact is for {@link BackupVerifier} to say. Times are Unix milliseconds by the cluster's clock.
+ * The times to which a continuous backup can restore. They follow from the manifests and the end of the log. The files
+ * in between are not read; {@link BackupVerifier} checks whether they are intact. Times are Unix milliseconds by the
+ * cluster's clock.
  *
- * @param ranges the oldest first. Between two ranges, the log had a gap, or no full backup was complete yet
+ * @param ranges the restorable periods, the oldest first. Between two of them, the log had a gap, or no full backup was
+ *     complete yet
  * @param lastBatchMillis when the newest batch was read from the cluster
- * @param behind the tables that this batch could not read to their end, with the time until which they are complete
+ * @param behind the tables that the newest batch could not read to their end, each with the time until which the log
+ *     has all its writes
  * @param awaitsFullBackup whether the newest changes cannot be restored before another full backup is complete
  */
 public record RestorableRanges(
         List<Range> ranges, long lastBatchMillis, Map<String, Long> behind, boolean awaitsFullBackup) {
-    /** Both ends are included. */
+    /** A period in which every point in time can be restored. Both ends are included. */
     public record Range(long fromMillis, long toMillis) {
         @Override
         public String toString() {
@@ -34,7 +37,7 @@ public record RestorableRanges(
 
     /**
      * @param wanted what is to be restored. A gap or a lag in another table does not matter
-     * @return empty if the repository has no continuous backup of it
+     * @return empty if the repository has no continuous backup that includes the wanted tables
      */
     public static Optional<RestorableRanges> of(BackupRepository repository, Catalog catalog, Scope wanted)
             throws IOException {

@@ -41,10 +41,10 @@ public final class Restore {
      * The options of a restore.
      *
      * @param as the new name of the table; only for a single table; empty to keep the name
-     * @param number the backup; empty for the newest, or the one that {@code untilMillis} needs. If it is empty, the
-     *     log of a continuous backup is applied too
-     * @param untilMillis leaves out later changes; in Unix milliseconds, by the clocks of the cluster that was backed
-     *     up; empty if none
+     * @param number the number of the backup to restore; empty for the newest, or the one that {@code untilMillis}
+     *     needs. The log of a continuous backup is applied only if this is empty
+     * @param untilMillis the point in time to restore, in Unix milliseconds by the clocks of the cluster that was
+     *     backed up; later changes are left out. Empty to restore all changes
      * @param partitions the number of partitions of new sharded tables; empty to use the count from the backup
      * @param overwrite whether to delete the data of existing tables first
      * @param temporary the directory for the temporary database
@@ -70,10 +70,12 @@ public final class Restore {
     /**
      * The result of a restore.
      *
-     * @param number the backup that was restored
-     * @param logUntilMillis the time before which the log has added all writes, in Unix milliseconds; 0 if no log was used
+     * @param number the number of the backup that was restored
+     * @param logUntilMillis the time before which all writes were restored with the help of a continuous backup's log,
+     *     in Unix milliseconds; 0 if no log was used
      * @param expired the number of keys that were left out because they had expired
-     * @param warnings a sentence for each thing that is not as it was
+     * @param warnings a message for each thing that could not be restored as it was, such as a user or a number of
+     *     replicas
      */
     public record Result(
             int number,
@@ -86,7 +88,10 @@ public final class Restore {
             int users,
             List<String> warnings) {}
 
-    /** @param replicas the current number of replicas; below the previous number if the cluster has fewer nodes */
+    /**
+     * @param replicas the table's number of replicas after the restore. It may be below {@code replicasBefore}, the
+     *     number in the backup, for example if the cluster has fewer nodes
+     */
     public record Restored(String table, String as, int partitions, int replicas, int replicasBefore) {}
 
     /** The passes over the files of the backup, in their order. */
@@ -102,8 +107,8 @@ public final class Restore {
      *
      * @param rows the keys that were written
      * @param bytes their size
-     * @param done the bytes of the files that this phase has read; in READ_LOG, the batches
-     * @param total the bytes that this phase reads
+     * @param done the bytes of backup files that this phase has read so far; in READ_LOG, the number of batches
+     * @param total the value of {@code done} at the end of this phase
      */
     public record State(Phase phase, long rows, long bytes, long done, long total) {}
 
@@ -111,11 +116,14 @@ public final class Restore {
     private record Part(SlotRange slots, List<Link> links, Optional<ChangeSpool> logged) {}
 
     /**
-     * @param partitions the number that the table had
+     * @param partitions the number of partitions that the table had when it was backed up
      * @param exists whether the target table existed before the restore
      */
     private record Plan(TableBackup table, int partitions, String as, boolean exists, List<Part> parts) {
-        /** A file from before a split occurs once for each partition that needs it. */
+        /**
+         * The files that the table's restore reads. A file from before a split occurs once for each partition that
+         * needs it.
+         */
         Stream<Link> files() {
             return parts.stream().flatMap(part -> part.links().stream());
         }
@@ -134,17 +142,17 @@ public final class Restore {
     private final RestoreTarget target;
     private final Options options;
     private final Consumer<State> listener;
-    /** {@link Long#MAX_VALUE} to restore all changes. */
+    /** The point in time to restore, in Unix milliseconds; {@link Long#MAX_VALUE} to restore all changes. */
     private final long untilMillis;
 
     private final List<String> warnings = new ArrayList<>();
 
     private Phase phase = Phase.READ_LOG;
 
-    /** Of the tables that are complete. */
+    /** The totals of the tables that have been written completely. */
     private Totals totals = Totals.NONE;
 
-    /** Of the table that is being written. */
+    /** The totals of the table that is being written. */
     private Totals ofTable = Totals.NONE;
 
     private long done;
@@ -229,7 +237,12 @@ public final class Restore {
         advance(0);
     }
 
-    /** @param head the log, which does not have the wanted state, or empty */
+    /**
+     * Restores from the numbered backups alone.
+     *
+     * @param head the end of a continuous backup's log that cannot provide the wanted state, for the error message;
+     *     empty if no log was considered
+     */
     private Result restoreBackups(Catalog catalog, Optional<Head> head) throws IOException {
         var chain = new BackupChain(catalog.manifests());
         Manifest manifest;
@@ -279,7 +292,7 @@ public final class Restore {
             checkStopped();
             target.storeScript(script);
         }
-        // Last, so that applications are kept out until their data is there.
+        // Restore the users last, so that applications are kept out until their data is there.
         int users = restoreUsers(clusterData.users(), manifest.clusterId());
         return new Result(
                 manifest.number(),
@@ -293,7 +306,7 @@ public final class Restore {
                 List.copyOf(warnings));
     }
 
-    /** Returns the number of users that the cluster now has as they were. */
+    /** Creates the users, and returns how many of them now exist as they were in the backup. */
     private int restoreUsers(List<User> users, String fromCluster) {
         if (!users.isEmpty() && target.isOrWas(fromCluster)) {
             warnings.add("users are not restored into their own cluster, where revoked tokens would work again");
@@ -333,7 +346,11 @@ public final class Restore {
                                 + repository.location() + "'"));
     }
 
-    /** The backup of one table must not pass for that of the cluster, only because it is the newest. */
+    /**
+     * Rejects a backup that was chosen automatically, covers less than was asked for, and is mixed with backups of
+     * other scopes. For example, the backup of one table must not be taken for a backup of the cluster only because it
+     * is the newest.
+     */
     private void rejectIfPartial(Manifest manifest, Catalog catalog) {
         Scope scope = manifest.scope();
         if (options.number().isEmpty()
@@ -468,7 +485,10 @@ public final class Restore {
         return new Restored(table.name(), plan.as(), partitions, replicas, table.replicas());
     }
 
-    /** This cluster may lack the zone, which is no reason to go without the data. */
+    /**
+     * Sets a table's learners in one zone. A rejection is only a warning: this cluster may lack the zone, which is no
+     * reason not to restore the data.
+     */
     private void restoreLearners(String table, String zone, int count) {
         try {
             target.setLearners(table, zone, count);
@@ -502,7 +522,10 @@ public final class Restore {
         }
     }
 
-    /** Any failure aborts it, and it is not resumed: a table with a part of its keys must be overwritten. */
+    /**
+     * Sends all rows of a table to {@code sink}. Any failure aborts this, and it cannot be resumed: a table that has
+     * only some of its keys must be restored again with {@code --overwrite}.
+     */
     private Totals pump(Plan plan, Pump.Sink<BackupRows.Key> sink, Consumer<Totals> afterRow) throws IOException {
         var pump = new Pump<BackupRows.Key>(
                 sink,

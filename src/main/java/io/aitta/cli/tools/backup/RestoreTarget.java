@@ -44,7 +44,7 @@ public interface RestoreTarget {
     /** The cluster time, which governs key expiry. The local clock may differ. */
     Instant now();
 
-    /** Returns the maximum number of replicas of a partition. */
+    /** Returns the number of nodes that are up, which limits the number of replicas of a partition. */
     int nodes();
 
     /** Creates a table with the options from the backup. */
@@ -54,8 +54,8 @@ public interface RestoreTarget {
     void alter(String name, TableBackup like);
 
     /**
-     * Throws unless the cluster would accept a write of this size to an existing table now, apart from the table's own
-     * limit. Changes no key.
+     * Throws unless the cluster would now accept a write with a key and a value of these sizes to an existing table.
+     * The table's own limit on the value size is disregarded. No key is changed.
      */
     void checkWrite(String table, int keyBytes, int valueBytes);
 
@@ -73,7 +73,10 @@ public interface RestoreTarget {
 
     void storeScript(StoredScript script);
 
-    /** Whether the target is this cluster, or was forced from its data. */
+    /**
+     * Whether the target is the cluster with this id, or has replaced that cluster by {@code --force-new-cluster} or a
+     * failover.
+     */
     boolean isOrWas(String clusterId);
 
     /** Creates a user with its current token. Succeeds if exactly this user exists. */
@@ -126,7 +129,8 @@ public interface RestoreTarget {
 
         @Override
         public void create(String name, TableBackup like, int partitions, int replicas) {
-            // A table that became sharded keeps its index until its first split, but none can be created that way.
+            // A table that became sharded keeps its ordered index until its first split, but a sharded table cannot be
+            // created with one.
             var options =
                     like.options().toBuilder().setOrderedIndex(like.options().getOrderedIndex() && !like.sharded());
             admin().createTable(CreateTableRequest.newBuilder()
@@ -165,7 +169,7 @@ public interface RestoreTarget {
                 setValueLimit(table, 0);
             }
             try {
-                // No key ever has this version.
+                // No key ever has this version, so the write is checked but never applied.
                 var never = SetOptions.DEFAULT.onlyIf(Condition.hasVersion(Long.MAX_VALUE));
                 client.table(table)
                         .withDeadline(deadline)

@@ -10,15 +10,17 @@ import java.util.OptionalInt;
 import java.util.TreeSet;
 
 /**
- * Deletes old backups, and what failed runs have left. Every backup that remains can be restored, even if this is killed
- * midway. It is safe beside a new backup, whose bases are in the newest ones, which are never deleted.
+ * Deletes old backups, and what failed runs have left. Every backup that remains can be restored, even if the process
+ * is killed midway. It is safe to run while a new backup is being made: that backup is based on the newest backups,
+ * which are never deleted.
  */
 public final class Retention {
     private Retention() {}
 
     /**
      * @param made the backup that has just been completed
-     * @param keep how many of the newest backups with its scope remain, besides their bases; empty to keep all
+     * @param keep how many of the newest backups with the same scope as {@code made} to keep, in addition to the
+     *     backups on which they are based; empty to keep all
      * @return the numbers of the backups that were deleted, in ascending order
      */
     public static List<Integer> apply(BackupRepository repository, Manifest made, OptionalInt keep) throws IOException {
@@ -26,10 +28,10 @@ public final class Retention {
     }
 
     /**
-     * As {@link #apply}, but keeps the backups from a given one on.
+     * Like {@link #apply}, but keeps the backup {@code oldestKept} and all later ones, instead of a fixed number.
      *
-     * @param newest the newest backup with its scope in the catalog
-     * @param oldestKept the number of a backup with the same scope; empty to keep all
+     * @param newest the newest backup in the catalog that has the scope to which the retention applies
+     * @param oldestKept the number of the oldest backup with that scope to keep; empty to keep all
      */
     static void deleteBefore(
             BackupRepository repository, Catalog catalog, Manifest newest, Optional<Integer> oldestKept)
@@ -45,7 +47,7 @@ public final class Retention {
     private static List<Integer> apply(BackupRepository repository, Catalog catalog, Manifest made, OptionalInt keep)
             throws IOException {
         var expired = keep.isEmpty() ? new TreeSet<Integer>() : expired(catalog, made.scope(), keep.getAsInt());
-        // The newest first, so that no manifest outlasts its base.
+        // Delete the newest first, so that no manifest outlasts the backup on which it is based.
         for (int number : expired.descendingSet()) {
             repository.deleteManifest(number);
         }
@@ -65,7 +67,10 @@ public final class Retention {
                         .anyMatch(manifest -> manifest.directory().equals(directory));
     }
 
-    /** Backups with another scope stay, because they may be the only ones of a table, or of the users. */
+    /**
+     * The numbers of the backups to delete. Backups with another scope are kept, because they may be the only backups
+     * of a table, or of the users.
+     */
     private static NavigableSet<Integer> expired(Catalog catalog, Manifest.Scope scope, int keep) {
         var alike = catalog.manifests().stream()
                 .filter(manifest -> manifest.scope().equals(scope))
@@ -84,7 +89,10 @@ public final class Retention {
         return expired;
     }
 
-    /** Returns these backups, and all that they need. One whose manifest is unreadable may need any older one. */
+    /**
+     * Returns the numbers of these backups, and of all backups on which they are based. A backup whose manifest is
+     * unreadable is assumed to need all older backups.
+     */
     static NavigableSet<Integer> withBases(Catalog catalog, Collection<Integer> numbers) {
         var needed = new TreeSet<>(numbers);
         for (Integer number = needed.floor(Integer.MAX_VALUE); number != null; number = needed.lower(number)) {

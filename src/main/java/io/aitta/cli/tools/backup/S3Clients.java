@@ -35,7 +35,10 @@ record S3Clients(Map<String, String> environment) {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration READ_TIMEOUT = Duration.ofSeconds(60);
 
-    /** Limits an upload that the server has stopped reading, for which a socket has no timeout. */
+    /**
+     * The time limit of one attempt of a request. It ends an upload that the server has stopped reading, since a socket
+     * has no timeout for writes.
+     */
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofMinutes(5);
 
     private static final int ATTEMPTS = 6;
@@ -66,7 +69,10 @@ record S3Clients(Map<String, String> environment) {
         return client.build();
     }
 
-    /** The first of these that is set. An empty one counts as unset, as a chart or a unit file may leave it. */
+    /**
+     * The value of the first of these environment variables that is set. An empty value counts as unset, because a Helm
+     * chart or a systemd unit may leave one.
+     */
     private Optional<String> variable(String... names) {
         return Stream.of(names)
                 .map(name -> environment.getOrDefault(name, "").strip())

@@ -38,8 +38,9 @@ final class S3Storage implements BackupStorage {
     private static final Pattern URL = Pattern.compile("s3://([A-Za-z0-9][A-Za-z0-9._-]{2,62})((?:/[\\w.=+@-]+)*)/?");
 
     /**
-     * An object has at most 10,000 parts. Each thousand is larger by this much, which allows for 430 GiB. That only
-     * limits a partition that is stored as a single segment.
+     * The size of the first 1,000 parts of an upload. S3 allows at most 10,000 parts, so each further 1,000 parts are
+     * larger by this much, which allows for objects of 430 GiB. That limit only matters for a partition that is stored
+     * as a single segment.
      */
     static final int PART_BYTES = 8 << 20;
 
@@ -59,7 +60,7 @@ final class S3Storage implements BackupStorage {
             .setDaemon(true)
             .build());
 
-    /** Empty, or ends with a slash. */
+    /** The prefix of all object keys. It is empty, or ends with a slash. */
     private final String prefix;
 
     private S3Storage(S3Client s3, String bucket, String prefix) {
@@ -125,7 +126,7 @@ final class S3Storage implements BackupStorage {
 
     @Override
     public void delete(String name) {
-        // One at a time, because DeleteObjects needs a checksum on which servers do not agree.
+        // Objects are deleted one at a time, because DeleteObjects needs a checksum on which servers do not agree.
         call(
                 "delete",
                 name,
@@ -136,7 +137,8 @@ final class S3Storage implements BackupStorage {
     @Override
     public void deleteDirectory(String name) {
         String below = prefix + name + "/";
-        // The uploads go first: once its objects are gone, no listing shows the directory.
+        // Abort the uploads first: once the directory's objects are gone, no listing shows the directory, so its
+        // uploads would never be found again.
         abortUploads(name);
         call(
                         "list",
@@ -257,7 +259,7 @@ final class S3Storage implements BackupStorage {
         private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
         private final List<CompletableFuture<CompletedPart>> parts = new ArrayList<>();
 
-        /** Null unless a multipart upload is open. */
+        /** The id of the open multipart upload; null if none is open. */
         private String uploadId;
 
         PartUpload(String name) {
@@ -330,7 +332,12 @@ final class S3Storage implements BackupStorage {
             return isCreated;
         }
 
-        /** @param request gets the value of If-None-Match, or null for none */
+        /**
+         * Creates the object unless it exists, and returns whether it was created.
+         *
+         * @param request sends the request, with the given value of If-None-Match, or without that header if the value
+         *     is null
+         */
         private boolean ifAbsent(Consumer<String> request) {
             return call("write", name, () -> {
                 try {
@@ -355,7 +362,8 @@ final class S3Storage implements BackupStorage {
         @Override
         public void close() {
             if (uploadId != null) {
-                // S3 may keep a part that arrives after the abort. Its outcome no longer matters.
+                // Wait for the parts in flight, whether they succeed or not, because S3 may keep a part that arrives
+                // after the abort.
                 parts.forEach(part -> part.handle((sent, failure) -> sent).join());
                 abort(name, uploadId);
             }
@@ -389,7 +397,7 @@ final class S3Storage implements BackupStorage {
         }
     }
 
-    /** @param action completes "cannot", before the name */
+    /** @param action the verb for the error message "cannot ACTION 'NAME'", such as "read" */
     private <T> T call(String action, String name, Supplier<T> request) {
         try {
             return request.get();

@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The place for a restore's temporary database. It is locked while it is in use, so the next
- * restore can remove what a killed one has left.
+ * The directory for a restore's temporary database. It is locked while it is in use, so that a later restore can
+ * recognize and remove the directories of restores that were killed.
  */
 final class ScratchDirectory implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ScratchDirectory.class);
@@ -77,7 +77,7 @@ final class ScratchDirectory implements AutoCloseable {
 
     private void removeIfAbandoned(Path sibling) throws IOException {
         try {
-            // One without a database may be so new that its owner has not locked it yet.
+            // Skip a directory without a database: it may be so new that its owner has not locked it yet.
             if (Files.isDirectory(sibling, NOFOLLOW_LINKS)
                     && Files.getOwner(sibling, NOFOLLOW_LINKS).equals(Files.getOwner(directory))
                     && Files.exists(sibling.resolve(DATABASE))) {

@@ -32,18 +32,22 @@ import java.util.function.Consumer;
  * works by partition. So the log is read once, and its changes are sorted into a temporary file for each file of the
  * backup. Not thread-safe.
  *
- * <p>A child's binlog continues the indexes of its parent, so the indexes of a slot's changes increase across all
- * splits. The changes that a file of the backup lacks are therefore those in its slots with a higher index than its own.
- * Whether the log has all of them is decided by indexes too, and not by any clock.
+ * <p>A child's binlog continues the log indexes of its parent, so the indexes of a slot's changes increase across all
+ * splits. The changes that a file of the backup lacks are therefore the changes in the file's slots with a higher index
+ * than the file's last index. Whether the log has all of them is decided by indexes too, and not by any clock.
  */
 final class StagedLog implements Closeable {
-    /** Receives the number of batches that were read, and of all that may have to be read. */
+    /** Receives the number of batches that were read so far, and the number that may have to be read in total. */
     @FunctionalInterface
     interface Progress {
         void update(long done, long total);
     }
 
-    /** @param file empty for a table that was created after the backup */
+    /**
+     * One file of the backup, and the changes from the log that follow it.
+     *
+     * @param file empty for a table that was created after the backup
+     */
     record Part(Optional<PartitionFile> file, ChangeSpool changes) {}
 
     private record Id(String name, long epoch) {
@@ -52,20 +56,23 @@ final class StagedLog implements Closeable {
         }
     }
 
-    /** One incarnation of a table. */
+    /** One table with its staged changes. A table that was dropped and created again counts as two tables. */
     final class StagedTable {
         private final Optional<TableBackup> inBackup;
 
-        /** By their first slot. */
+        /** The table's parts, by their first slot. */
         private final NavigableMap<Integer, Part> parts = new TreeMap<>();
 
         private TableBackup definition;
         private int partitions;
 
-        /** The attachment that was compared with the backup last. */
+        /**
+         * The {@code attachedIn} of the logged table when its positions were last compared with the backup. A different
+         * value means that the table was attached again after a gap, and must be compared again.
+         */
         private long attachedIn = NOT_COMPARED;
 
-        /** Whether the log, at the batch being read, has had every change that the backup lacks. */
+        /** Whether the log, up to the batch being read, has every change of the table that the backup lacks. */
         private boolean continuesBackup = true;
 
         private long completeUntil = backup.startedMillis();
@@ -84,7 +91,7 @@ final class StagedLog implements Closeable {
             }
         }
 
-        /** The name and the options at the restored time. */
+        /** The table's name and options at the restored time. */
         TableBackup definition() {
             return definition;
         }
@@ -93,7 +100,7 @@ final class StagedLog implements Closeable {
             return Math.max(1, partitions);
         }
 
-        /** Empty if the table was created after the backup. */
+        /** The table as it is in the backup; empty if the table was created after the backup. */
         Optional<TableBackup> inBackup() {
             return inBackup;
         }
@@ -113,7 +120,11 @@ final class StagedLog implements Closeable {
             }
         }
 
-        /** A partition that only the backup has will be split off later. One that only the log has fails its parent. */
+        /**
+         * Whether the log starts to follow each partition at or before the position at which the backup ends. A
+         * partition that only the backup has is accepted, because the log will show its split later. A partition that
+         * only the log has needs no check: its parent's position is then past the backup.
+         */
         private boolean startsWithinBackup(Map<Integer, Position> positions) {
             if (inBackup.isEmpty()) {
                 return positions.values().stream().allMatch(position -> position.index() == 0);
@@ -161,10 +172,10 @@ final class StagedLog implements Closeable {
 
     private Optional<ClusterData> clusterData = Optional.empty();
 
-    /** The first file that could not be read; null if there is none. */
+    /** The error of the first log file that could not be read; null if there is none. */
     private Corrupt corrupt;
 
-    /** Null until a file is needed. */
+    /** The directory for the temporary files; null until a file is needed. */
     private ScratchDirectory scratch;
 
     private int files;
@@ -195,7 +206,10 @@ final class StagedLog implements Closeable {
                 && !isOfEarlierHistory(stream.end().term(), file.term());
     }
 
-    /** A forced recovery discards log entries, and uses their indexes again. */
+    /**
+     * Whether {@code term} belongs to an earlier recovery epoch than {@code otherTerm}. Log indexes of different
+     * recovery epochs cannot be compared, because a forced recovery discards log entries, and uses their indexes again.
+     */
     private static boolean isOfEarlierHistory(long term, long otherTerm) {
         return new Term(term).isOfEarlierRecoveryEpochThan(new Term(otherTerm));
     }
@@ -203,7 +217,8 @@ final class StagedLog implements Closeable {
     /**
      * Reads and verifies the log from the start of the backup to the restored time.
      *
-     * @param warnings receives a sentence for each table that is older than that time
+     * @param warnings receives a message for each table that cannot be restored up to that time, if this is not an
+     *     error
      * @throws BackupException if the log lacks changes that are needed
      */
     void read(BackupLog log, Head head, Progress progress, Consumer<String> warnings) throws IOException {
@@ -213,7 +228,8 @@ final class StagedLog implements Closeable {
                 take(batch);
                 progress.update(
                         batch.header().sequence() - first, head.listing().last() - first);
-                // A write from before the restored time may have been committed later, or be dated by another clock.
+                // Read beyond the restored time: an earlier write may have been committed later, or be dated by another
+                // node's clock.
                 if (batch.header().completeUntil(scope) - BackupLog.CLOCK_SKEW_MILLIS >= untilMillis) {
                     break;
                 }
@@ -224,7 +240,10 @@ final class StagedLog implements Closeable {
         }
     }
 
-    /** A corrupt file does not matter if the backup has its changes, or if they are after the restored time. */
+    /**
+     * Returns the next batch that can be read; null at the end. A corrupt file is skipped, and reported later only if
+     * its changes are needed: the backup may have them, or they may be after the restored time.
+     */
     private LogBatch next(BackupLog.Reader reader) throws IOException {
         while (true) {
             try {
@@ -314,7 +333,9 @@ final class StagedLog implements Closeable {
         return List.copyOf(selected.values());
     }
 
-    /** The users and scripts at the restored time; empty if the backup has them. */
+    /**
+     * The users and scripts at the restored time; empty if the log has none that are newer than those in the backup.
+     */
     Optional<ClusterData> clusterData() {
         return clusterData;
     }

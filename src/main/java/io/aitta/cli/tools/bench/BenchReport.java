@@ -8,14 +8,14 @@ import org.HdrHistogram.Histogram;
  * The result of a benchmark.
  *
  * @param seconds the measured time; shorter than planned if the run was stopped
- * @param operations successful operations that were due in this time
- * @param perSecond their rate, without those that completed after the end
+ * @param operations the number of successful operations that were due in the measured time
+ * @param perSecond successful operations per second, not counting those that completed after the end
  * @param latencies the latencies of successful operations, by kind
  * @param errors the number of errors by operation and reason, such as {@code read NO_QUORUM}
  * @param missing reads of keys that did not exist
  * @param conflicts read-modify-writes that were retried after a concurrent write
  * @param behind operations that were due at the end but had not started; 0 without a rate
- * @param timedOut operations still in flight after the last wait
+ * @param timedOut the number of operations that were still in flight when the plan's drain time had passed
  */
 public record BenchReport(
         double seconds,
@@ -50,11 +50,11 @@ public record BenchReport(
     /**
      * A progress report, issued once per second.
      *
-     * @param seconds since the beginning of the phase
-     * @param done operations, or loaded keys, in this phase
+     * @param seconds the time since the beginning of the phase
+     * @param done the number of operations that have succeeded in this phase; while loading, the number of keys
      * @param perSecond the rate since the last report
-     * @param latencies since the last report; null while keys are loaded
-     * @param errors in this phase
+     * @param latencies the latencies of the operations since the last report; null while keys are loaded
+     * @param errors the number of errors in this phase
      */
     public record IntervalReport(
             Phase phase, double seconds, long done, double perSecond, Latencies latencies, long errors) {}

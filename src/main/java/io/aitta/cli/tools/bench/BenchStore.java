@@ -22,14 +22,14 @@ import java.util.concurrent.CompletionStage;
 public interface BenchStore {
     CompletionStage<Optional<VersionedValue>> get(ByteString key);
 
-    /** The result of the stage is ignored. */
+    /** Writes a key. The benchmark ignores the value with which the stage completes. */
     CompletionStage<?> set(ByteString key, ByteString value);
 
-    /** @return whether the key had this version, so that it was written */
+    /** Writes a key only if it has this version. The stage completes with true if the key was written. */
     CompletionStage<Boolean> setIfVersion(ByteString key, ByteString value, long version);
 
     /**
-     * Reads entries whose keys are not before this one.
+     * Reads up to {@code limit} entries whose keys are equal to or greater than {@code from}.
      *
      * @return the number of entries that were read
      */
@@ -54,7 +54,7 @@ public interface BenchStore {
         return of(table, ScanOptions.DEFAULT);
     }
 
-    /** As above, with options for the scans. */
+    /** Like {@link #of(AittaTable)}, with options for the scans. */
     static BenchStore of(AittaTable table, ScanOptions scans) {
         return new BenchStore() {
             private static final int LOAD_WINDOW_BYTES = 4 << 20;

@@ -12,7 +12,7 @@ import java.util.random.RandomGenerator;
 final class KeySpace {
     private final Distribution distribution;
     private final AtomicLong next;
-    /** All keys below this number exist, except those in {@code failed}. */
+    /** All keys with a number below this one exist, except those in {@code failed}. */
     private volatile long existing;
 
     private volatile Zipf zipf;
@@ -28,8 +28,8 @@ final class KeySpace {
     }
 
     /**
-     * Returns the number of an existing key. Only LATEST includes inserted keys, so that for the others the popular
-     * keys stay the same.
+     * Returns the number of an existing key. Only {@link Distribution#LATEST} chooses among inserted keys too, so that
+     * the popular keys of the other distributions stay the same.
      */
     long choose(RandomGenerator random) {
         long keys = distribution == Distribution.LATEST ? existing : zipf.ranks();

@@ -12,8 +12,8 @@ import org.HdrHistogram.Histogram;
 import org.HdrHistogram.Recorder;
 
 /**
- * Counts responses and their latencies in microseconds. Any thread may add to it. One thread reads it, and gets the
- * latencies since its last call separately from the total.
+ * Counts responses and records their latencies in microseconds. Any thread may record. A single thread reads, and can
+ * get both the latencies since its last call and those of the whole run.
  */
 final class LatencyStats {
     private static final int DIGITS = 3;

@@ -47,12 +47,12 @@ final class Operations {
     /**
      * Starts a batch of operations.
      *
-     * @param due the {@link System#nanoTime} from which latencies count
+     * @param due the {@link System#nanoTime} at which the batch was due; latencies are measured from then
      * @param responded runs after each response
      */
     void begin(long due, Runnable responded) {
-        var reads = new Together<ByteString, ReadOutcome>();
-        var writes = new Together<Map.Entry<ByteString, ByteString>, WriteOutcome>();
+        var reads = new MultiKeyRequest<ByteString, ReadOutcome>();
+        var writes = new MultiKeyRequest<Map.Entry<ByteString, ByteString>, WriteOutcome>();
         for (int i = 0; i < plan.batch(); i++) {
             begin(due, reads, writes, responded);
         }
@@ -63,13 +63,13 @@ final class Operations {
     /**
      * Starts one operation.
      *
-     * @param reads the reads that are sent as one request, if the plan says so
-     * @param writes the writes that are sent as one request, if the plan says so
+     * @param reads collects the reads that are sent as one request, if {@link BenchPlan#multi} is set
+     * @param writes collects the writes that are sent as one request, if {@link BenchPlan#multi} is set
      */
     private void begin(
             long due,
-            Together<ByteString, ReadOutcome> reads,
-            Together<Map.Entry<ByteString, ByteString>, WriteOutcome> writes,
+            MultiKeyRequest<ByteString, ReadOutcome> reads,
+            MultiKeyRequest<Map.Entry<ByteString, ByteString>, WriteOutcome> writes,
             Runnable responded) {
         var random = ThreadLocalRandom.current();
         Kind kind = plan.workload().kind(random.nextInt(100));
@@ -79,7 +79,7 @@ final class Operations {
                 switch (kind) {
                     case READ ->
                         (plan.multi() ? reads.add(key).thenApply(Operations::found) : store.get(key))
-                                .thenApply(found -> judge(number, found.orElse(null), due));
+                                .thenApply(found -> checkValue(number, found.orElse(null), due));
                     case UPDATE, INSERT -> {
                         ByteString value = payloads.value(number, random.nextLong());
                         yield plan.multi()
@@ -102,7 +102,7 @@ final class Operations {
 
     private CompletionStage<String> readModifyWrite(long number, ByteString key, long due, int tries) {
         return store.get(key).thenCompose(found -> {
-            String error = judge(number, found.orElse(null), due);
+            String error = checkValue(number, found.orElse(null), due);
             if (error != null || tries == 0) {
                 return CompletableFuture.completedStage(error == null ? CONFLICT : error);
             }
@@ -127,7 +127,7 @@ final class Operations {
     // ---- many keys in one request
 
     /** Collects single-key calls and sends them as one request. Not thread-safe. */
-    private static final class Together<Q, A> {
+    private static final class MultiKeyRequest<Q, A> {
         private final List<Q> calls = new ArrayList<>();
         private final List<CompletableFuture<A>> responses = new ArrayList<>();
 
@@ -161,7 +161,7 @@ final class Operations {
         return outcome instanceof ReadOutcome.Found found ? Optional.of(found.value()) : Optional.empty();
     }
 
-    /** Returns null if the key was written. */
+    /** Returns the name of the write's error reason; null if the key was written. */
     private static String error(WriteOutcome outcome) {
         return outcome instanceof WriteOutcome.Failed failed
                 ? failed.error().reason().name()
@@ -171,7 +171,7 @@ final class Operations {
     // ---- results
 
     /** Returns the error if the value that was read is wrong or missing; otherwise null. */
-    private String judge(long number, VersionedValue found, long due) {
+    private String checkValue(long number, VersionedValue found, long due) {
         if (found == null) {
             span.statsAt(due).missing.increment();
             return plan.verify() && !keys.mayBeMissing(number) ? LOST : null;
@@ -193,7 +193,8 @@ final class Operations {
         if (cause instanceof AittaException known) {
             return known.reason().name();
         }
-        // This is a bug. It is counted as an error, because an exception would silently end the client's loop.
+        // Any other exception is a bug. It is counted as an error, because throwing it would silently end the client's
+        // loop.
         return cause.getClass().getSimpleName();
     }
 }

@@ -15,7 +15,10 @@ final class Payloads {
 
     private static final int STARTS = 1 << 16;
 
-    /** The distance between two starts. Values then seldom overlap, so that no compression shrinks them. */
+    /**
+     * The distance between two offsets in the pool at which values may start. Values then seldom overlap, so that
+     * compression cannot shrink them.
+     */
     private static final int STRIDE_BYTES = 128;
 
     /**
@@ -47,7 +50,11 @@ final class Payloads {
         return ByteString.copyFromUtf8("user" + Long.toUnsignedString(Distribution.scramble(number)));
     }
 
-    /** @param stamp any number, but a different one for each write */
+    /**
+     * Generates a value for the key with this number.
+     *
+     * @param stamp any number, but a different one for each write; it selects the value's bytes from the pool
+     */
     ByteString value(long number, long stamp) {
         int header = Math.min(HEADER_BYTES, valueBytes);
         byte[] front =

@@ -80,7 +80,11 @@ public enum Workload {
         return below[i] > (i == 0 ? 0 : below[i - 1]);
     }
 
-    /** @param roll 0 to 99 */
+    /**
+     * Chooses the kind of an operation according to the workload's percentages.
+     *
+     * @param roll a uniformly random number from 0 to 99
+     */
     Kind kind(int roll) {
         int i = 0;
         while (roll >= below[i]) {

@@ -38,8 +38,11 @@ final class BinlogInspection {
     private final List<Defect> problems = new ArrayList<>();
 
     private BinlogState state = new BinlogState();
-    /** Cleared when a required row is missing or corrupt. From then on, {@link #state} is no longer updated. */
-    private boolean isFollowed = true;
+    /**
+     * Whether {@link #state} still tracks the rows. Cleared when a required row is missing or corrupt; from then on,
+     * the state is no longer updated.
+     */
+    private boolean isStateTracked = true;
 
     private long rows;
     private long bytes;
@@ -60,7 +63,7 @@ final class BinlogInspection {
         return id.substring(id.indexOf('|') + 1);
     }
 
-    /** @return empty if the binlog does not belong to a partition */
+    /** The partition of a binlog; empty if the binlog does not belong to a partition. */
     static Optional<PartitionId> partitionId(OfflineBinlog.Replica replica) {
         try {
             return Optional.of(PartitionId.parse(partition(replica)));
@@ -72,7 +75,8 @@ final class BinlogInspection {
     /**
      * Checks a binlog. It never fails: whatever cannot be read is reported as a problem.
      *
-     * @param applyState the entry that the store has applied last; empty if not known
+     * @param applyState the store's apply state for the replica, which names the last applied entry; empty if it is not
+     *     known
      * @param observer receives every row that can be decoded, in order
      */
     static BinlogReport of(
@@ -89,11 +93,11 @@ final class BinlogInspection {
             checkpointRow = begin();
             readRows(checkpointRow);
         } catch (JournalException corrupt) {
-            isFollowed = false;
+            isStateTracked = false;
             problem(lastRow, corrupt.getMessage());
         }
         var log = state.durable().log();
-        if (isFollowed) {
+        if (isStateTracked) {
             applyState.ifPresent(this::compare);
         }
         return new BinlogReport(
@@ -112,7 +116,11 @@ final class BinlogInspection {
                 List.copyOf(problems));
     }
 
-    /** @param row 0 if the problem does not concern a single row */
+    /**
+     * Records a defect, unless too many have been recorded.
+     *
+     * @param row the sequence number of the affected row; 0 if the problem does not concern a single row
+     */
     private void problem(long row, String what) {
         if (problems.size() < MAX_PROBLEMS) {
             problems.add(new Defect(partition, row == 0 ? "binlog" : "row " + row, what));
@@ -121,7 +129,7 @@ final class BinlogInspection {
 
     // ---- rows ---------------------------------------------------------------------------------------------------
 
-    /** @return the row of the checkpoint; 0 if there is none */
+    /** Loads the state from the newest checkpoint, and returns the checkpoint's row; 0 if there is no checkpoint. */
     private long begin() {
         var checkpoint = binlog.checkpoint(replica);
         if (checkpoint.isEmpty()) {
@@ -134,7 +142,7 @@ final class BinlogInspection {
                 problem(row, "the checkpoint names row " + state.sequenceNumber() + " instead of this one");
             }
         } catch (JournalFormatException | IllegalArgumentException | IllegalStateException corrupt) {
-            isFollowed = false;
+            isStateTracked = false;
             problem(row, "the checkpoint: " + corrupt.getMessage());
         }
         return row;
@@ -168,7 +176,7 @@ final class BinlogInspection {
         long number = row.sequenceNumber();
         long expected = 1 + (rows == 0 ? checkpointRow : lastRow);
         if (number > expected) {
-            isFollowed &= number <= checkpointRow;
+            isStateTracked &= number <= checkpointRow;
             problem(number, "rows " + expected + " to " + (number - 1) + " before it are missing");
         }
         firstRow = rows == 0 ? number : firstRow;
@@ -182,12 +190,12 @@ final class BinlogInspection {
         try {
             var event = BinlogCodec.decodeEvent(payload(row));
             checkEntries(event);
-            if (isNew && isFollowed) {
+            if (isNew && isStateTracked) {
                 state.evolve(event);
             }
             observer.accept(row, event);
         } catch (JournalFormatException | IllegalArgumentException | IllegalStateException corrupt) {
-            isFollowed &= !isNew;
+            isStateTracked &= !isNew;
             problem(row.sequenceNumber(), corrupt.getMessage());
         }
     }

@@ -15,7 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A log entry, or another row of a binlog, in human-readable form. It has the sizes of values instead of the values.
+ * A log entry, or another row of a binlog, in human-readable form. Values are not shown, only their sizes.
  *
  * @param index the log index; 0 if the row does not concern an entry
  * @param kind noop, data, membership, bootstrap, ballot, vote lost, checkpoint, retention or snapshot

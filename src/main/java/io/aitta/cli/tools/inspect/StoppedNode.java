@@ -13,8 +13,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The data of a node that is not running: a data directory, or only its {@code journal} or {@code store}. It is locked
- * while this is open, so that no node can start with it. A directory that this process cannot write to is not locked.
+ * The data of a node that is not running: a data directory, or only its {@code journal} or {@code store}. The directory
+ * is locked while this object is open, so that no node can start with it. A directory that this process cannot write to
+ * is not locked.
  */
 public final class StoppedNode implements AutoCloseable {
     private final Path directory;
@@ -47,7 +48,7 @@ public final class StoppedNode implements AutoCloseable {
 
     private void lock(Path path) {
         if (!Files.isWritable(path)) {
-            return; // it is read-only or does not exist
+            return; // the lock file is read-only or does not exist
         }
         try {
             locks.add(FileLocks.lock(path, byThisProcess -> inUse()));
@@ -61,14 +62,14 @@ public final class StoppedNode implements AutoCloseable {
                 directory + " is in use by a running node; stop it first, or look at a copy of the directory");
     }
 
-    /** The directory of its binlog; empty if it has none, or one that cannot be inspected. */
+    /** The directory of the node's binlog; empty if there is none, or if it is of a kind that cannot be inspected. */
     public Optional<Path> binlog() {
         return List.of(directory, directory.resolve("journal")).stream()
                 .filter(OfflineBinlog::isIn)
                 .findFirst();
     }
 
-    /** The directory of its store; empty if it has none. */
+    /** The directory of the node's store; empty if there is none. */
     public Optional<Path> store() {
         return List.of(directory, directory.resolve("store")).stream()
                 .filter(OfflineStore::isIn)

@@ -12,13 +12,14 @@ public final class Checkpoint {
     /**
      * @param what describes the source and the sink. A run can only be resumed with the same description
      * @param database the database of Redis that the cursor belongs to; 0 for other sources
-     * @param cursor where the source continues; empty at its beginning, or if the totals say where
-     * @param sinkBytes see {@link Pump.Sink#flush}
-     * @param totals those of the rows before the position
+     * @param cursor the position at which the source continues; empty at the beginning, and for a file, which is
+     *     resumed by skipping as many rows as {@code totals} counts
+     * @param sinkBytes the size to which a resumed run truncates the sink: see {@link Pump.Sink#flush}
+     * @param totals the totals of the rows before this position
      */
     public record State(String what, int database, byte[] cursor, long sinkBytes, Totals totals) {}
 
-    /** Null if nothing is stored. */
+    /** The file that stores the state; null if the run cannot be resumed. */
     private final Sidecar<State> file;
 
     private State state;
@@ -31,12 +32,12 @@ public final class Checkpoint {
         this.state = state;
     }
 
-    /** For a run that cannot be resumed. */
+    /** Returns a checkpoint that is never stored, for a run that cannot be resumed. */
     public static Checkpoint none() {
         return new Checkpoint(null, start(""));
     }
 
-    /** The beginning of the source. Nothing is written yet. */
+    /** Returns a checkpoint at the beginning of the source. The file is not written until {@link #save}. */
     static Checkpoint begin(Path file, String what) {
         return new Checkpoint(new Sidecar<>(file, State.class), start(what));
     }
@@ -48,7 +49,8 @@ public final class Checkpoint {
     /**
      * Reads the checkpoint of an earlier run; empty if there is none.
      *
-     * @param mismatch gets the description of that run, if it is not {@code what}, and returns the error message
+     * @param mismatch builds the error message if the earlier run's description is not {@code what}; it gets that
+     *     description
      */
     static Optional<Checkpoint> resume(Path file, String what, UnaryOperator<String> mismatch) throws IOException {
         var sidecar = new Sidecar<>(file, State.class);

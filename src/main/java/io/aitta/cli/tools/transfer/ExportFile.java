@@ -14,8 +14,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The sink of an export. A resumed export truncates the file to the size in its checkpoint, because the source repeats the rows
- * after that, and the last one may be partial. Not thread-safe.
+ * The sink of an export to a file or a stream. A resumed export truncates the file to the size in its checkpoint,
+ * because the source repeats the rows after the checkpoint, and the file's last row may be partial. Not thread-safe.
  */
 public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
     private static final int BUFFER_BYTES = 64 << 10;
@@ -57,7 +57,7 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
      */
     public static ExportFile begin(Path file, RowFormat format, String what) throws IOException {
         if (Files.isRegularFile(file) || Files.isDirectory(file)) {
-            // Fail before a checkpoint declares the old file incomplete.
+            // Check that the old file is writable, before a checkpoint declares it incomplete.
             FileChannel.open(file, StandardOpenOption.WRITE).close();
         }
         // Write the checkpoint first, so that a file without one is always complete.
@@ -123,7 +123,7 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
         buffer.writeTo(out);
         out.flush();
         flushedBytes += buffer.size();
-        // A new one, so that a large row does not keep its memory.
+        // Allocate a new buffer, so that the memory taken by a large row is released.
         buffer = new ByteArrayOutputStream();
         return flushedBytes;
     }

@@ -7,13 +7,15 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * How far an export to Redis is. {@link RedisDatabase} stores it as JSON.
+ * The progress of an export to Redis. {@link RedisDatabase} stores it in Redis, as JSON.
  *
- * @param clusterId with the table's name and epoch, identifies the logs that the positions refer to
- * @param session identifies the connection that has written the state. A request of an earlier one is rejected
- * @param follows whether the changes after the copy are wanted
- * @param nextSlot the slots from this one on are not copied yet
- * @param positions by partition, the last log entry that Redis has, for all slots before {@code nextSlot}
+ * @param clusterId the exported cluster. Together with the table's name and creation epoch, it identifies the binlogs
+ *     that the positions refer to
+ * @param session a random id of the exporter's connection that has written the state. It makes the state differ for
+ *     each connection, so that a late request from an earlier connection is rejected
+ * @param follows whether the export also applies the changes that follow the initial copy
+ * @param nextSlot the first slot that has not been copied yet; all slots before it have been
+ * @param positions for each partition that has been copied, the last log entry that Redis has
  * @param rows the number of keys and changes that were written
  */
 record ExportState(
@@ -44,12 +46,15 @@ record ExportState(
         return new ExportState(clusterId, table, tableEpoch, next, follows, nextSlot, positions, rows);
     }
 
-    /** The state after the copy of the partition that begins with {@code nextSlot}. */
+    /** Returns the state after the copy of the next partition, whose first slot is {@code nextSlot}. */
     ExportState afterCopy(int partition, BackupEnd end, long keys) {
         return after(partition, end, end.getLastSlot() + 1, keys);
     }
 
-    /** The state after some changes of a partition. The child of a split among them continues from that entry. */
+    /**
+     * Returns the state after a batch of changes of a partition. If the batch has a split, the child is followed from
+     * the split's log entry on.
+     */
     ExportState afterChanges(int partition, BackupEnd end, long changes) {
         return after(partition, end, nextSlot, changes);
     }

@@ -7,13 +7,15 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.file.Path;
 import java.util.function.UnaryOperator;
 
-/** The rows of a file. A resumed import skips those that it has counted. */
+/**
+ * The rows of a file, as the source of an import. A resumed import skips as many rows as its checkpoint has counted.
+ */
 public record FileRows(InputStream in, RowFormat format) implements Pump.Source<FileRows.Line> {
     /**
      * The origin of a row.
      *
-     * @param number the line where it starts, from 1
-     * @param row how many rows precede it
+     * @param number the number of the line on which the row starts, from 1
+     * @param row the number of rows that precede this one
      */
     public record Line(long number, long row) {}
 
@@ -49,7 +51,7 @@ public record FileRows(InputStream in, RowFormat format) implements Pump.Source<
         }
     }
 
-    /** Returns false at the end of the file. */
+    /** Skips one row, valid or not. Returns false at the end of the file. */
     private static boolean skip(RowReader reader) throws IOException {
         try {
             return reader.next() != null;
@@ -58,7 +60,7 @@ public record FileRows(InputStream in, RowFormat format) implements Pump.Source<
         }
     }
 
-    /** Returns false at the end of the file. */
+    /** Passes the next row to the pump, or reports it as invalid. Returns false at the end of the file. */
     private static boolean move(RowReader reader, long rowsBefore, Pump<Line> pump) throws IOException {
         try {
             Row row = reader.next();

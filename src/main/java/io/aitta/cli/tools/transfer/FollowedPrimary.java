@@ -12,40 +12,44 @@ import java.util.List;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * One replication stream of an import: that of a single Redis server, or of one shard of a Redis Cluster, whichever node is
- * its primary. {@link RedisFollower} moves the positions. Not thread-safe.
+ * One replication stream of an import: that of a single Redis server, or that of one shard of a Redis Cluster, from
+ * whichever node is currently the shard's primary. {@link RedisFollower} advances the positions. Not thread-safe.
  */
 final class FollowedPrimary implements AutoCloseable {
-    /** For this long no client must have written, before the import is finished. */
+    /** How long no client must have written to Redis before {@code --finish} ends the import. */
     private static final Duration QUIET = Duration.ofSeconds(1);
 
     /**
-     * A place between two transactions of the replication stream.
+     * A position between two transactions of the replication stream.
      *
-     * @param database the one that is selected there
-     * @param changes the number of keys and commands before it
+     * @param database the Redis database that is selected at this position
+     * @param changes the number of snapshot keys and commands before this position
      */
     record Position(long offset, int database, long changes) {}
 
-    /** @param slots those of the shard, as {@link RedisCluster} names them; null for a single server */
+    /**
+     * What the progress file stores about one primary.
+     *
+     * @param slots the slots of the shard, in the notation of {@link RedisCluster}; null for a single server
+     */
     record Progress(String slots, String replicationId, Position applied) {
         static Progress start(String slots) {
             return new Progress(slots, ReplicationLink.NO_HISTORY, new Position(Follower.START, 0, 0));
         }
     }
 
-    /** Its number among the sources of the tables. */
+    /** The index of this primary among the import's sources. Each partition stores one position for each source. */
     final int source;
 
     private final String slots;
     private final RangeSet<Integer> slotSet;
 
-    /** Null for a single server. */
+    /** The Redis Cluster that the shard belongs to; null for a single server. */
     private final RedisCluster cluster;
 
     String replicationId;
 
-    // applied <= sent <= read
+    // How far the stream has been read from Redis, sent to the tables, and applied. Invariant: applied <= sent <= read.
     Position read;
     Position sent;
     Position applied;
@@ -58,7 +62,7 @@ final class FollowedPrimary implements AutoCloseable {
 
     private RedisAddress address;
 
-    // Null while it is not connected.
+    // Both are null while there is no connection to the primary.
     private ReplicationLink link;
     private ReplicationLag lag;
 
@@ -82,7 +86,7 @@ final class FollowedPrimary implements AutoCloseable {
         return new Progress(slots, replicationId, applied);
     }
 
-    /** That of the last attempt to connect. */
+    /** The address of the last attempt to connect; before the first attempt, the address that the user gave. */
     RedisAddress address() {
         return address;
     }
@@ -95,7 +99,7 @@ final class FollowedPrimary implements AutoCloseable {
         return slotSet.span().lowerEndpoint();
     }
 
-    /** Finds the primary, and opens a link that is not attached yet. */
+    /** Finds the current primary, and opens a replication link to it. The caller must then {@code attach} the link. */
     ReplicationLink connect(Path spoolDirectory) throws IOException {
         if (cluster != null) {
             address = cluster.primaryOf(slots);
@@ -109,17 +113,17 @@ final class FollowedPrimary implements AutoCloseable {
         return link;
     }
 
-    /** Null while it is not connected. */
+    /** The replication link; null while there is no connection to the primary. */
     ReplicationLink link() {
         return link;
     }
 
-    /** Null while it is not connected. */
+    /** The measurement of this primary's lag; null while there is no connection to the primary. */
     ReplicationLag lag() {
         return lag;
     }
 
-    /** See {@link RedisCluster#check}. Only while it is connected to a shard. */
+    /** Runs {@link RedisCluster#check} on this primary. Must only be called while connected to a shard of a cluster. */
     List<Long> checkCluster() throws IOException {
         try {
             return cluster.check(lag.connection(), slots);
@@ -128,7 +132,7 @@ final class FollowedPrimary implements AutoCloseable {
         }
     }
 
-    /** Notes what a transaction says about the writers. */
+    /** Records when the stream last had a client's write, or only deletions, for {@link #haveWritersStopped}. */
     void saw(RedisTransaction transaction) {
         if (transaction.isFromWriter()) {
             writtenNanos = System.nanoTime();
@@ -137,7 +141,11 @@ final class FollowedPrimary implements AutoCloseable {
         }
     }
 
-    /** Deletions look the same whether a client has sent them or a key has expired. Only Redis's counter tells. */
+    /**
+     * Whether no client has written for {@link #QUIET}, up to the time for which all changes are applied. In the
+     * stream, a deletion looks the same whether a client has sent it or a key has expired. So after deletions, Redis's
+     * counter of writes decides.
+     */
     boolean haveWritersStopped() {
         if (link == null) {
             return false;
@@ -147,7 +155,7 @@ final class FollowedPrimary implements AutoCloseable {
                 && (deletedNanos - quietSince <= 0 || lag.writtenNanos() - quietSince <= 0);
     }
 
-    /** Disconnects. It may connect again. */
+    /** Disconnects from the primary. {@link #connect} may be called again afterwards. */
     @Override
     public void close() throws IOException {
         try (var closedLink = link;

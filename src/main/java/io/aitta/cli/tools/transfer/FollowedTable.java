@@ -24,15 +24,20 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
- * A table that follows a database of Redis, and the writes that wait for it. Each partition stores how far it is in the
- * stream of each source ({@link ReplayCommand}). Positions are replication offsets, or negative for the rows of a snapshot.
- * The partitions themselves say which slots they own, so a split needs no topology. Not thread-safe.
+ * A table that follows a database of Redis, and the writes that are waiting to be sent to it. Each partition stores its
+ * position in the stream of each source, that is, of each Redis primary ({@link ReplayCommand}). Positions are
+ * replication offsets, or negative for the rows of a snapshot. The partitions themselves report which slots they own,
+ * so a split is handled without reading the topology. Not thread-safe.
  */
 final class FollowedTable {
-    /** The slot of a command that every partition gets. */
+    /** The value of {@link Command#slot} for a command that is sent to every partition. */
     static final int ALL_SLOTS = -1;
 
-    /** @param words empty to advance only the position */
+    /**
+     * A Redis command, and the slot by which it is routed.
+     *
+     * @param words the command's name and arguments; empty to only advance the partition's position
+     */
     record Command(int slot, List<ByteString> words) {}
 
     /** Commands that take effect together in each partition. */
@@ -49,17 +54,22 @@ final class FollowedTable {
     private final String run;
     private final BiConsumer<Write, String> onRejected;
 
-    /** By first slot. They cover all slots, but some may have been split since. */
+    /**
+     * The table's partitions, by their first slot. They cover all slots, but some may have been split since they were
+     * last read.
+     */
     private final TreeMap<Integer, Partition> partitions = new TreeMap<>();
 
     private final Map<Integer, ByteString> keysBySlot = new HashMap<>();
 
-    /** By source. */
+    /** The writes that have not been sent yet, by source. */
     private Map<Integer, List<Write>> waiting = new TreeMap<>();
 
     /**
-     * @param known as {@link #partitions} has returned them; empty for a table that is not claimed yet
-     * @param onRejected gets a write that the table cannot apply, and why. If it returns, the write is left out
+     * @param known the partitions that {@link #partitions()} has returned before the import was interrupted; empty for
+     *     a table that is not claimed yet
+     * @param onRejected gets a write that the table cannot apply, and the reason. If it returns normally, the write is
+     *     skipped
      */
     FollowedTable(AittaTable table, String run, List<Partition> known, BiConsumer<Write, String> onRejected) {
         this.table = table;
@@ -79,7 +89,7 @@ final class FollowedTable {
 
     // ---- the state of the partitions ----------------------------------------------------------------------------
 
-    /** The states of the partitions that follow any Redis. */
+    /** Returns the replication state of each partition that follows a Redis server, in this import or in another. */
     List<Following> following() {
         var states = new ArrayList<Following>();
         forEachPartition(SlotRange.ALL, slot -> status(slot).ifPresent(states::add));
@@ -97,8 +107,8 @@ final class FollowedTable {
     }
 
     /**
-     * Learns the current partitions within some slots, and passes the first slot of each to an action. The slots are read
-     * after the action, so the action also reaches a child that is split off meanwhile.
+     * Refreshes the partitions within a range of slots, and passes the first slot of each partition to an action. A
+     * partition's slots are read after the action, so the action also reaches a child that is split off meanwhile.
      */
     private void forEachPartition(SlotRange range, Consumer<Integer> action) {
         for (int slot = range.first(); slot <= range.last(); ) {
@@ -127,7 +137,10 @@ final class FollowedTable {
                 .await();
     }
 
-    /** Any key of a slot. The search takes a few milliseconds. */
+    /**
+     * Returns some key that hashes to the slot, by which a command can be routed to the slot's partition. The search
+     * takes a few milliseconds, so the result is cached.
+     */
     private ByteString keyIn(int slot) {
         return keysBySlot.computeIfAbsent(slot, missing -> {
             for (int number = 0; ; number++) {
@@ -140,8 +153,9 @@ final class FollowedTable {
     }
 
     /**
-     * Makes the table a part of this run. It deletes nothing but an incomplete snapshot, because applications may have
-     * switched over to any other content.
+     * Makes the table follow this run of the import, and fails if the table has other data. The only data that it
+     * deletes is the incomplete snapshot of an earlier run, because applications may have switched over to any other
+     * content.
      */
     void claim() {
         var before = following();
@@ -154,7 +168,7 @@ final class FollowedTable {
                         + (hasSnapshot ? "continue its import with --resume and its progress file, or " : "")
                         + "delete its keys with 'aitta -t " + name() + " flush'");
             }
-            // An empty table may have expired keys, which REPLAY would see.
+            // Flush even a table that looks empty: it may have expired keys, which REPLAY would see.
             table.flush().await();
         }
         forEachPartition(SlotRange.ALL, slot -> {
@@ -172,12 +186,12 @@ final class FollowedTable {
         return !page.entries().isEmpty();
     }
 
-    /** Makes it an ordinary table again, if it is in this run. */
+    /** Makes the table an ordinary table again, if it follows this run of the import. */
     void release() {
         forEachPartition(SlotRange.ALL, slot -> follow(slot, "STOP", run));
     }
 
-    /** Makes it an ordinary table again, whichever run it is in. */
+    /** Makes the table an ordinary table again, whichever run of an import it follows. */
     void releaseFromAnyRun() {
         forEachPartition(SlotRange.ALL, slot -> follow(slot, "STOP"));
     }
@@ -188,14 +202,17 @@ final class FollowedTable {
         waiting.computeIfAbsent(source, first -> new ArrayList<>()).add(write);
     }
 
-    /** Sends the waiting writes, as one operation for each source and partition. The previous ones must be settled. */
+    /**
+     * Sends the waiting writes, as one operation for each source and partition. All writes that were sent before must
+     * have completed.
+     */
     void send(WriteWindow<RedisReply> window) {
         var bySource = waiting;
         waiting = new TreeMap<>();
         bySource.forEach((source, writes) -> send(window, source, SlotRange.ALL, writes));
     }
 
-    /** Divides writes among the partitions within some slots. */
+    /** Groups writes by the partitions within {@code range} that they affect, and sends each group. */
     private void send(WriteWindow<RedisReply> window, int source, SlotRange range, List<Write> writes) {
         var byPartition = new LinkedHashMap<SlotRange, List<Write>>();
         for (Write write : writes) {
@@ -235,7 +252,8 @@ final class FollowedTable {
             } else if (writes.size() == 1) {
                 onRejected.accept(writes.get(0), failure.getMessage());
             } else {
-                // Finds the write that is at fault, unless they exceed a limit only together.
+                // Bisect to find the write that is at fault. If the writes only exceed a limit together, the halves
+                // succeed.
                 int half = writes.size() / 2;
                 sendInTurn(source, slots, List.of(writes.subList(0, half), writes.subList(half, writes.size())));
             }

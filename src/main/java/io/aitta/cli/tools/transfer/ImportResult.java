@@ -3,7 +3,7 @@ package io.aitta.cli.tools.transfer;
 /**
  * What an import prints.
  *
- * @param rows those that were processed, including those before a resumption
+ * @param rows the number of rows that were processed, including those before the import was resumed
  * @param kept rows that were not written because their keys existed
  */
 public record ImportResult(long rows, long written, long kept, long failed, boolean complete) {

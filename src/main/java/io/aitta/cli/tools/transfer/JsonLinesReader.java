@@ -23,7 +23,7 @@ final class JsonLinesReader implements RowReader {
     private final BufferedReader in;
     private long line;
 
-    /** The characters from {@link #start} to {@link #end} were read from the file, and not parsed yet. */
+    /** The characters from {@link #start} to {@link #end} were read from the file, and have not been parsed yet. */
     private char[] buffer = new char[16 * READ_CHARACTERS];
 
     private int start;
@@ -46,7 +46,10 @@ final class JsonLinesReader implements RowReader {
         return null;
     }
 
-    /** Returns the length of the line at {@link #start}; -1 at the end. Other line breaks are allowed within JSON. */
+    /**
+     * Reads until the buffer has the whole line that begins at {@link #start}, and returns its length; -1 at the end of
+     * the file. Only a newline ends a line, because other line breaks are allowed within JSON.
+     */
     private int readLine() throws IOException {
         int length = 0;
         do {

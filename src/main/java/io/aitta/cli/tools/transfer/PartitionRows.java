@@ -23,12 +23,17 @@ import java.util.OptionalLong;
 import java.util.function.Consumer;
 
 /**
- * The keys in one snapshot of a partition, or one key, as {@code ReadPartition} sends them. The events wait in a temporary
- * file, because the rows of all large collections arrive before the keys that tell their types. So a slow Redis does not
- * keep the node's snapshot open either. Not thread-safe.
+ * The keys in one snapshot of a partition, or one key, as {@code ReadPartition} sends them. The events are buffered in
+ * a temporary file, because the rows of all large collections arrive before the keys that tell their types. This also
+ * means that a slow Redis does not keep the node's snapshot open. Not thread-safe.
  */
 final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseable {
-    /** @param expiresAtMillis in Unix milliseconds, and perhaps in the past; 0 for never */
+    /**
+     * The key that a row belongs to.
+     *
+     * @param expiresAtMillis when the key expires, in Unix milliseconds, which may be in the past; 0 if it never
+     *     expires
+     */
     record Key(ByteString name, long expiresAtMillis) {}
 
     private final FileChannel file;
@@ -70,7 +75,10 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         return keysPosition < 0;
     }
 
-    /** The rows of a packed collection have its type, and directly precede its key. */
+    /**
+     * Whether an event has rows of a large collection or string, which precede all keys. Such an event has no type. The
+     * rows of a packed collection, in contrast, have its type, and directly precede its key.
+     */
     private static boolean isOfLargeValue(Event event) {
         return event.getKind() == Event.Kind.KIND_FIELDS_CHANGED && event.getType() == ValueType.VALUE_TYPE_UNSPECIFIED;
     }
@@ -104,7 +112,9 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         }
     }
 
-    /** Moves the cursor past the rows of the key. */
+    /**
+     * Decodes a collection or a chunked string from its header and its stored rows. Moves the cursor past these rows.
+     */
     private static void decode(Event header, Cursor rows, Consumer<Row> out) throws IOException {
         var key = header.getKey();
         if (header.getType() == ValueType.VALUE_TYPE_STRING) {
@@ -131,7 +141,10 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         parts.flush();
     }
 
-    /** Reads the rows twice, because Redis needs the groups before the entries. Only the groups are kept in memory. */
+    /**
+     * Decodes a stream. It reads the rows twice, because Redis needs the consumer groups before the entries. Only the
+     * groups are kept in memory.
+     */
     private static void decodeStream(Event header, Cursor rows, RowSplitter parts) throws IOException {
         var key = header.getKey();
         var codec = new ElementCodec(header.getType());
@@ -156,7 +169,10 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         return element.text(0).equals("entry");
     }
 
-    /** The expiry times of a hash are stored after all its values, and a second cursor brings them together. */
+    /**
+     * Decodes a hash whose fields may expire. The expiry times are stored after all values, so a second cursor reads
+     * them alongside the values.
+     */
     private static void decodeExpiringFields(ByteString key, Cursor rows, RowSplitter parts) throws IOException {
         var codec = new ElementCodec(ValueType.VALUE_TYPE_HASH);
         var times = rows.copy();
@@ -179,7 +195,10 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         file.close();
     }
 
-    /** A place among the events in the file, and among the rows of an event. It has one record in memory. */
+    /**
+     * A position among the events in the file, and among the rows of an event. A cursor holds one record of the file in
+     * memory.
+     */
     private final class Cursor {
         /** The position in the file of the next record. */
         private long position;
@@ -210,7 +229,7 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
             return eventIndex < events.size() ? events.get(eventIndex) : null;
         }
 
-        /** There must be a current event. */
+        /** Moves to the next event. There must be a current event. */
         void skipEvent() {
             eventIndex++;
             rowIndex = 0;
@@ -223,7 +242,7 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
                     && event.getKey().equals(key);
         }
 
-        /** Returns the next row, and moves past it; null if that is no row of this key. */
+        /** Returns the next row, and moves past it; null if the next row does not belong to this key. */
         HashField nextRow(ByteString key) throws IOException {
             while (hasRowsOf(key)) {
                 if (rowIndex < event().getFieldsCount()) {

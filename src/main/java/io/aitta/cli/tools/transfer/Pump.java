@@ -12,11 +12,13 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * Moves rows from a source to a sink: the one loop of import, export and restore. A bounded number of writes are in flight,
- * and those of one key follow each other. A write with an unknown outcome is retried, and a resumed run repeats the rows after
- * its {@link Checkpoint}, so a sink must be idempotent, or able to go back. Only {@link #stop} may be called from other threads.
+ * Moves rows from a source to a sink. This is the loop that import, export and restore share. A bounded number of
+ * writes are in flight, and the writes of one key are made one after the other. A write with an unknown outcome is
+ * retried, and a resumed run repeats the rows after its {@link Checkpoint}, so a sink must be idempotent, or able to
+ * truncate what it has written. Only {@link #stop} may be called from other threads.
  *
- * @param <O> the origin of a row, such as its line or its key. Consecutive rows with equal origins count, and fail, as one
+ * @param <O> the origin of a row, such as its line or its key. Consecutive rows with equal origins count as one row in
+ *     the totals, and report at most one failure
  */
 public final class Pump<O> {
     /** The maximum number of rows in flight. */
@@ -32,10 +34,16 @@ public final class Pump<O> {
 
     @FunctionalInterface
     public interface Sink<O> {
-        /** @return false if the row was left out on purpose */
+        /**
+         * Writes a row. The stage completes with false if the row was left out on purpose, for example because its key
+         * exists.
+         */
         CompletionStage<Boolean> write(O origin, Row row);
 
-        /** Passes on buffered rows. Returns the size to which a resumed run must truncate the sink; 0 if it need not. */
+        /**
+         * Writes out buffered rows. Returns the sink's size in bytes, to which a run that resumes from here must
+         * truncate it; 0 if the sink needs no truncation.
+         */
         default long flush() throws IOException {
             return 0;
         }
@@ -52,7 +60,7 @@ public final class Pump<O> {
      */
     public record Failure<O>(O origin, long offset, String problem, Optional<AittaException> cause) {}
 
-    /** Unwinds the source. */
+    /** Thrown through the source's code to abort its loop when the pump stops. */
     private static final class Stopped extends RuntimeException {
         private static final long serialVersionUID = 1L;
     }
@@ -69,24 +77,26 @@ public final class Pump<O> {
     private Totals totals;
     private O lastOrigin;
 
-    /** What {@link #lastOrigin} has added to the totals. */
+    /** What {@link #lastOrigin} has added to the totals. It is taken back if a later row with that origin fails. */
     private Totals lastCount;
 
-    /** Whether a failure was not skipped, so that the checkpoint must stay before it. */
+    /**
+     * Whether a failure was not skipped. The pump then stops, and the checkpoint must not advance past the failed row.
+     */
     private boolean hasFailed;
 
     private volatile boolean stopped;
 
     /**
-     * @param skips gets each failure, in the order of the source. Returns true to continue, or false to stop once the writes
-     *     in flight have completed. If it throws, they are abandoned
+     * @param skips gets each failure, in the order of the source. It returns true to continue, or false to stop once
+     *     the writes in flight have completed. If it throws, the writes in flight are abandoned
      * @param listener gets the totals after each row
      */
     public Pump(Sink<? super O> sink, Checkpoint checkpoint, Predicate<Failure<O>> skips, Consumer<Totals> listener) {
         this(sink, new WriteWindow<>(MAX_ROWS, TRIES), checkpoint, skips, listener);
     }
 
-    /** As above, with other limits. */
+    /** Like the other constructor, but with a window that has other limits. */
     public Pump(
             Sink<? super O> sink,
             WriteWindow<Boolean> window,
@@ -106,13 +116,14 @@ public final class Pump<O> {
         stopped = true;
     }
 
-    /** Includes those of the run that is resumed. */
+    /** The totals so far. If the run was resumed, they include the rows before its checkpoint. */
     public Totals totals() {
         return totals;
     }
 
     /**
-     * Moves the rows. Deletes the checkpoint after the last one, and saves it if the run ends in any other way.
+     * Moves the rows. Deletes the checkpoint after the last row, and saves the checkpoint if the run ends in any other
+     * way.
      *
      * @return false if it was stopped, by {@link #stop} or by a failure
      * @throws IOException if the source, a file sink or the checkpoint fails
@@ -183,7 +194,10 @@ public final class Pump<O> {
         checkStopped();
     }
 
-    /** For a source that works for a while without writing. */
+    /**
+     * Aborts the source if the pump has been stopped. A source calls this while it works for a long time without
+     * writing a row.
+     */
     public void checkStopped() {
         if (stopped || hasFailed) {
             throw new Stopped();
@@ -205,7 +219,7 @@ public final class Pump<O> {
     }
 
     private void save() throws IOException {
-        // The data first, so that the checkpoint never points past it after a power failure.
+        // Sync the data first, so that the checkpoint never points past it after a power failure.
         sink.sync();
         checkpoint.save();
     }

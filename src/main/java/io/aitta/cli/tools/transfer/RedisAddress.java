@@ -24,10 +24,10 @@ import redis.clients.jedis.JedisClientConfig;
 /**
  * Where a Redis server is, and how to log in.
  *
- * @param user null for the default user
- * @param password null for none
- * @param database empty for all
- * @param ca a PEM file; null for the system's certificate authorities
+ * @param user the user name; null for the default user
+ * @param password null if no password is sent
+ * @param database the number of the database; empty for all databases
+ * @param ca a PEM file with the certificate authority for TLS; null for the system's certificate authorities
  */
 public record RedisAddress(
         boolean tls, String user, String password, String host, int port, Optional<Integer> database, Path ca) {
@@ -63,7 +63,7 @@ public record RedisAddress(
                 .map(text -> URLDecoder.decode(text.replace("+", "%2B"), StandardCharsets.UTF_8));
     }
 
-    /** Another node of the same Redis Cluster. */
+    /** Returns the address of another node of the same Redis Cluster, with the same credentials. */
     RedisAddress at(String otherHost, int otherPort) {
         return new RedisAddress(tls, user, password, otherHost, otherPort, database, ca);
     }

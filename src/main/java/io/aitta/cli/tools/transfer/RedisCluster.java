@@ -18,7 +18,7 @@ import redis.clients.jedis.exceptions.JedisException;
  * a key on one shard could be applied after its arrival on the other. Not thread-safe.
  */
 final class RedisCluster {
-    /** Says what to do about slots that move. */
+    /** The end of an error message, which says what to do if slots have moved. */
     static final String SLOTS_MUST_STAY =
             "; the import cannot follow a resharding. Wait until it is complete, flush the"
                     + " tables and start again without --resume";
@@ -26,9 +26,11 @@ final class RedisCluster {
     /**
      * A line of CLUSTER NODES.
      *
-     * @param slots its ranges as Redis lists them, such as "0-5460 8000"; empty for a replica
-     * @param epoch the highest one wins if two nodes claim a slot
-     * @param movingSlots those that it migrates or imports, in Redis's notation. Only a node's own line has them
+     * @param slots the node's slot ranges as Redis lists them, such as "0-5460 8000"; empty for a replica
+     * @param epoch the node's config epoch in Redis Cluster. If two nodes claim a slot, the one with the higher config
+     *     epoch wins
+     * @param movingSlots the slots that the node is migrating or importing, in Redis's notation. Only the line of the
+     *     node that was asked has them
      */
     private record Node(
             RedisAddress address,
@@ -51,7 +53,10 @@ final class RedisCluster {
                     ranges.get(true));
         }
 
-        /** The form is {@code ip:port@bus-port[,hostname[,...]]}. A node that has met no other has no IP address. */
+        /**
+         * Parses an address of the form {@code ip:port@bus-port[,hostname[,...]]}. A node that has met no other node
+         * lists no IP address; the host that was asked is used then.
+         */
         private static RedisAddress addressIn(String text, RedisAddress asked) {
             String[] parts = text.split(",");
             String endpoint = parts[0].split("@")[0];
@@ -65,10 +70,10 @@ final class RedisCluster {
     /** The slots of each shard, in a fixed order. */
     private final List<String> shards;
 
-    /** The nodes that can be asked for the primaries, the next one first. */
+    /** The nodes that can be asked for the primaries. The first one is asked next. */
     private final List<RedisAddress> known = new ArrayList<>();
 
-    /** @param shards as {@link #shardsOf} has returned them when the import began */
+    /** @param shards the slots of each shard, as {@link #shardsOf} returned them when the import began */
     RedisCluster(RedisAddress seed, List<String> shards) {
         this.shards = shards;
         known.add(seed);
@@ -105,7 +110,8 @@ final class RedisCluster {
     }
 
     /**
-     * Asks a node for the primary of a shard. Each call begins with another one, because a node may be out of date.
+     * Asks a node of the cluster for the primary of a shard. Each call begins with a different node, because a node's
+     * view may be out of date.
      *
      * @throws TransferFailure if slots have moved
      */
@@ -124,9 +130,10 @@ final class RedisCluster {
     }
 
     /**
-     * Checks the cluster as the primary of a shard sees it. Only the two nodes of a migration know of it before its end.
+     * Checks the cluster as the primary of a shard sees it. Each primary must be asked, because only the source and the
+     * target of a slot migration know of it before it ends.
      *
-     * @return the epoch of each shard, in their order
+     * @return the config epoch of each shard's primary, in the order of the shards
      * @throws IOException if the node is no longer the primary of these slots
      * @throws TransferFailure if slots move, or have moved
      */

@@ -33,12 +33,18 @@ import redis.clients.jedis.exceptions.JedisException;
 final class RedisDatabase implements AutoCloseable {
     static final ByteString STATE_KEY = ByteString.copyFromUtf8("aitta:export");
 
-    /** The set of keys that differ from the table until they are copied again. */
+    /**
+     * The name of a Redis set that lists the outdated keys: those that differ from the table until they are copied
+     * again.
+     */
     static final ByteString OUTDATED_KEY = ByteString.copyFromUtf8("aitta:export:outdated");
 
     static final String START_AGAIN = "; flush the database in Redis and start again without --resume";
 
-    /** Redis serves no other client while it applies a batch, which takes some tens of milliseconds at this size. */
+    /**
+     * The size at which a batch of edits is sent. Redis serves no other client while it applies a batch, which takes
+     * some tens of milliseconds at this size.
+     */
     static final int BATCH_BYTES = 1 << 20;
 
     private static final int SCAN_KEYS = 1_000;
@@ -54,7 +60,7 @@ final class RedisDatabase implements AutoCloseable {
 
     private long batchBytes;
 
-    /** The state as Redis has it; empty if it has none. */
+    /** The export's state as it is stored in Redis, in JSON; empty if Redis has none. */
     private ByteString stored = ByteString.EMPTY;
 
     RedisDatabase(RedisAddress address) throws IOException {
@@ -108,7 +114,10 @@ final class RedisDatabase implements AutoCloseable {
         return call("DBSIZE").getInteger() == 0;
     }
 
-    /** Adds an edit to the batch. A key with the name of one of the export's own is not written, but counts as outdated. */
+    /**
+     * Adds an edit to the batch. If the edit's key is one that the export uses for its own state, the key is not
+     * written, but marked as outdated.
+     */
     void add(RedisEdit edit) {
         append(isReserved(edit.key()) ? RedisEdit.copyAgain(edit.key()) : edit);
     }
@@ -133,7 +142,10 @@ final class RedisDatabase implements AutoCloseable {
         return batchBytes >= BATCH_BYTES;
     }
 
-    /** Applies the batch, and keeps the state. Returns as {@link #commit} does. */
+    /**
+     * Applies the batch without changing the stored state. Returns the keys whose edits have failed, as {@link #commit}
+     * does.
+     */
     Map<ByteString, String> flush() throws IOException {
         return batch.isEmpty() ? Map.of() : apply(stored);
     }
@@ -166,7 +178,7 @@ final class RedisDatabase implements AutoCloseable {
         return failed;
     }
 
-    /** Checks that Redis responds, and still has the state. */
+    /** Checks that Redis responds, and still has the state that this exporter stored last. */
     void checkState() throws IOException {
         if (!call("GET", STATE_KEY).getText().equals(stored)) {
             throw changedByOthers();
@@ -178,7 +190,7 @@ final class RedisDatabase implements AutoCloseable {
                 + " has changed: another export has taken over, or the database was flushed");
     }
 
-    /** Deletes keys, which takes a scan of the whole database. Applies the batch too. */
+    /** Deletes all keys that match, which takes a scan of the whole database. Also applies the pending batch. */
     void deleteAll(Predicate<ByteString> isDeleted) throws IOException {
         String cursor = RedisSource.START;
         do {
@@ -191,7 +203,7 @@ final class RedisDatabase implements AutoCloseable {
         } while (!cursor.equals(RedisSource.START));
     }
 
-    /** Up to this many of the keys that must be copied again. */
+    /** Returns up to {@code limit} of the keys that must be copied again. */
     List<ByteString> outdatedKeys(int limit) throws IOException {
         return texts(call("SRANDMEMBER", OUTDATED_KEY, limit)).toList();
     }
@@ -200,7 +212,7 @@ final class RedisDatabase implements AutoCloseable {
         return call("SCARD", OUTDATED_KEY).getInteger();
     }
 
-    /** Applies the batch too. */
+    /** Removes keys from the set of outdated keys. Also applies the pending batch. */
     void markUpToDate(Collection<ByteString> keys) throws IOException {
         for (ByteString key : keys) {
             append(new RedisEdit(key, 0, Optional.of(List.of(Element.of("SREM", OUTDATED_KEY, key)))));
@@ -208,7 +220,7 @@ final class RedisDatabase implements AutoCloseable {
         flush();
     }
 
-    /** Deletes the export's own keys. */
+    /** Ends the export by deleting the keys that hold its state. */
     void release() throws IOException {
         checkState();
         call("DEL", STATE_KEY, OUTDATED_KEY);

@@ -47,15 +47,19 @@ import java.util.stream.Collectors;
  * Copies a table into a database of Redis, and keeps it up to date. Each partition is copied from one snapshot. Then, in
  * rounds, the entries of its binlog after that snapshot are translated into commands ({@link RedisEdits}).
  *
- * <p>A key becomes <em>outdated</em> if a change has no command, or if Redis has expired the key before a change that
- * gives it more time. Such a key is copied again, as of a later log index, and the next round leaves out its changes up
- * to that index. Only after that round does the key count as up to date. So all that must survive a failure is in {@link
- * RedisDatabase}, and after any failure the exporter connects again and starts from there.
+ * <p>A key becomes <em>outdated</em> if one of its changes cannot be translated into a command, or if Redis has expired
+ * the key before a change that extends its time to live. Such a key is copied again, as of a later log index, and the
+ * next round leaves out its changes up to that index. Only after that round does the key count as up to date. So all
+ * state that must survive a failure is in Redis ({@link RedisDatabase}), and after any failure the exporter connects
+ * again and continues from that state.
  *
  * <p>Only {@link #stop} may be called from other threads.
  */
 public final class RedisExporter {
-    /** Rounds begin at most this often. Each reads every partition once, even if it is idle. */
+    /**
+     * The minimum time from the start of one round to the next. Each round reads every partition once, even an idle
+     * partition.
+     */
     private static final Duration MIN_ROUND = Duration.ofMillis(100);
 
     private static final Duration RETRY_PAUSE = Duration.ofSeconds(1);
@@ -64,7 +68,7 @@ public final class RedisExporter {
     /** The time after which a read from a silent node is aborted. */
     private static final Duration SILENCE = Duration.ofSeconds(10);
 
-    /** For this long no client must have written, before the export is finished. */
+    /** How long no client must have written to the table before {@code --finish} ends the export. */
     private static final Duration QUIET = Duration.ofSeconds(1);
 
     private static final int OUTDATED_KEYS_PER_ROUND = 4_096;
@@ -95,8 +99,9 @@ public final class RedisExporter {
     }
 
     /**
-     * @param rows the keys and changes that were written, including those before a resumption
-     * @param bytes their approximate size, without those before a resumption
+     * @param rows the number of keys and changes that were written, including those before the export was resumed
+     * @param bytes the approximate size of the keys and changes that were written since the export was started or last
+     *     resumed
      */
     public record Result(long rows, long bytes, boolean complete) {}
 
@@ -109,7 +114,8 @@ public final class RedisExporter {
     /** The outdated keys that were copied before the current round, with the log index of the copy. */
     private final Map<ByteString, Long> copiedAt = new HashMap<>();
 
-    // Those of the current connection. The state is null until the first one has succeeded.
+    // These three belong to the current connection to Redis. The state is null until the first connection has
+    // succeeded.
     private RedisDatabase redis;
     private PartitionRows snapshot;
     private ExportState state;
@@ -117,7 +123,7 @@ public final class RedisExporter {
     private long bytes;
     private int retries;
 
-    /** The {@link System#nanoTime} at which the last change of a client was read. */
+    /** The {@link System#nanoTime} at which a change other than an expiry was last read from the table. */
     private long writtenNanos;
 
     /** The {@link System#nanoTime} up to which Redis has all changes. */
@@ -125,7 +131,7 @@ public final class RedisExporter {
 
     private volatile boolean stopped;
 
-    /** @param deadline that of each request for the topology */
+    /** @param deadline the deadline of each request for the topology */
     public RedisExporter(AittaClient client, String table, Duration deadline, RedisAddress address, Listener listener) {
         this.client = client;
         this.table = table;
@@ -142,8 +148,8 @@ public final class RedisExporter {
     /**
      * @param resume whether to continue an export that the database has; implied by {@link Mode#FINISH}
      * @throws IOException if Redis or the temporary file fails for about a minute, or at the start
-     * @throws AittaException likewise, if the cluster fails
-     * @throws TransferFailure otherwise
+     * @throws AittaException if the cluster fails for about a minute or at the start, or rejects a request for good
+     * @throws TransferFailure if the export cannot continue for any other reason
      */
     public Result run(Mode mode, boolean resume) throws IOException {
         try {
@@ -196,7 +202,7 @@ public final class RedisExporter {
         copiedAt.clear();
         writtenNanos = System.nanoTime();
         if (stored.isPresent() && !state.hasAllSlots()) {
-            // An interrupted copy may have left a part of the next partition.
+            // An interrupted copy may have left some keys of the next partition in Redis. Delete them.
             redis.deleteAll(key -> KeyHash.slotOf(key.toByteArray()) >= state.nextSlot());
         }
     }
@@ -231,7 +237,8 @@ public final class RedisExporter {
         while (!state.hasAllSlots()) {
             copyNextPartition();
             if (state.follows()) {
-                // So the binlogs of the earlier partitions need not last for the whole copy.
+                // Follow the partitions copied so far, so that their binlogs need not reach back to the start of the
+                // copy.
                 followAll();
             }
             retries = 0;
@@ -270,7 +277,10 @@ public final class RedisExporter {
 
     // ---- copies -------------------------------------------------------------------------------------------------
 
-    /** A key that Redis rejects becomes outdated, and is reported when it is copied again. A resumed run continues there. */
+    /**
+     * Copies the partition that begins at the next slot. A key that Redis rejects only becomes outdated here. It is
+     * reported when it is copied again, so that a resumed run continues with that key.
+     */
     private void copyNextPartition() throws IOException {
         int partition = partitions().stream()
                 .filter(one -> one.getFirstSlot() == state.nextSlot())
@@ -334,7 +344,7 @@ public final class RedisExporter {
             throw e;
         }
         if (!new SlotRange(end.getFirstSlot(), end.getLastSlot()).contains(KeyHash.slotOf(key.toByteArray()))) {
-            // Likewise: a split has just moved the key.
+            // A split has just moved the key to another partition. It stays outdated until a later round.
             return;
         }
         if (!RedisDatabase.isReserved(key)) {
@@ -358,7 +368,8 @@ public final class RedisExporter {
     }
 
     /**
-     * Returns the number of keys. The last rows stay in the batch.
+     * Writes the buffered snapshot to Redis, and returns the number of its keys. The last rows stay in the pending
+     * batch, which the caller must apply.
      *
      * @param onRejected gets each key that Redis has rejected, with the reason
      */
@@ -388,7 +399,10 @@ public final class RedisExporter {
 
     // ---- changes ------------------------------------------------------------------------------------------------
 
-    /** Applies all that was written before this call, in the partitions that are copied and in their new children. */
+    /**
+     * Applies all changes that were written before this call, in the partitions that have been copied and in any
+     * children that were split off them.
+     */
     private void followAll() throws IOException {
         var partitions = new ArrayDeque<>(state.positions().keySet());
         while (!partitions.isEmpty()) {
@@ -406,7 +420,7 @@ public final class RedisExporter {
         }
     }
 
-    /** Applies one batch of whole log entries. */
+    /** Applies the next batch of a partition's changes, which consists of whole log entries. */
     private BackupEnd followSome(int partition, long untilIndex) throws IOException {
         var request = request(partition)
                 .setAfter(state.positionOf(partition))
@@ -444,8 +458,9 @@ public final class RedisExporter {
     }
 
     /**
-     * Applies the deletions of ranges, and returns the other changes that still matter. A deletion takes many requests, so
-     * it comes before the batch. It is idempotent, and the changes of its keys before it are left out.
+     * Applies the range deletions among the changes, and returns the other changes that still matter. A range deletion
+     * takes many requests, so it cannot be part of the atomic batch, and is applied before it. This is safe because a
+     * deletion is idempotent, and because earlier changes of the deleted keys are left out of the result.
      */
     private List<Event> deleteRanges(List<Event> changes) throws IOException {
         var deletions = new ArrayList<Event>();
@@ -471,7 +486,10 @@ public final class RedisExporter {
                         && !isInCopy(range, key));
     }
 
-    /** The log of a split's child continues the indexes of its parent, so they can be compared. */
+    /**
+     * Whether a change is already included in the new copy of an outdated key. This holds across splits too, because a
+     * child's log continues the indexes of its parent.
+     */
     private boolean isInCopy(Event change, ByteString key) {
         return change.getIndex() <= copiedAt.getOrDefault(key, 0L);
     }

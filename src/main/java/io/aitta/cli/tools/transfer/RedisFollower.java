@@ -39,13 +39,14 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * Makes tables replicas of the databases of a Redis server, or of all primaries of a Redis Cluster. It loads their snapshots
- * one after the other, and applies no change before it has all. Then it works in rounds: one operation for each primary and
- * partition is in flight, while the next ones are collected. The progress file may be behind the tables, which skip what they
- * have applied already. Only {@link #stop} may be called from other threads.
+ * Makes tables replicas of the databases of a Redis server, or of all primaries of a Redis Cluster. It loads the
+ * primaries' snapshots one after the other, and applies no change before it has loaded all of them. Then it works in
+ * rounds: one operation for each primary and partition is in flight, while the next ones are collected. The progress
+ * file may be behind the tables, which skip the changes that they have applied already. Only {@link #stop} may be
+ * called from other threads.
  */
 public final class RedisFollower {
-    /** What a round reads from each primary. */
+    /** The approximate number of bytes that one round reads from each primary. */
     private static final int ROUND_BYTES = 256 << 10;
 
     private static final int MAX_OPERATIONS_AT_ONCE = 256;
@@ -66,7 +67,7 @@ public final class RedisFollower {
         /** Creates the table if it is missing. */
         AittaTable open(String table);
 
-        /** Whether a table that exists is sharded. */
+        /** Whether the table, which must exist, is sharded. */
         boolean isSharded(String table);
 
         /** Reports a key that is missing from the table, or incomplete. */
@@ -81,10 +82,10 @@ public final class RedisFollower {
     }
 
     /**
-     * Exists once the snapshots are loaded.
+     * The content of the progress file, which is first written when all snapshots are loaded.
      *
-     * @param partitions by database, those of its table
-     * @param finished whether only the tables remain to be released
+     * @param partitions by Redis database, the partitions of its table
+     * @param finished whether {@code --finish} has applied all changes, so that the tables only remain to be released
      */
     record Progress(
             String what,
@@ -111,7 +112,10 @@ public final class RedisFollower {
     private long checkedNanos;
     private volatile boolean stopped;
 
-    /** @param skipsFailures whether to report and leave out what the tables cannot apply, instead of stopping there */
+    /**
+     * @param skipsFailures whether to report and skip the keys and changes that the tables cannot apply, instead of
+     *     stopping at the first
+     */
     public RedisFollower(RedisAddress address, Target target, Path progressFile, boolean skipsFailures) {
         this.address = address;
         this.target = target;
@@ -129,13 +133,16 @@ public final class RedisFollower {
      *
      * @throws IOException if Redis or a local file fails
      * @throws AittaException if the cluster fails
-     * @throws TransferFailure otherwise
+     * @throws TransferFailure if the import cannot continue for any other reason
      */
     public ImportResult run(boolean resume) throws IOException {
         return run(resume ? sidecar.read().orElse(null) : null, false);
     }
 
-    /** Resumes, follows until the writers have stopped, and makes the tables ordinary ones. Throws as {@link #run} does. */
+    /**
+     * Resumes the import, follows Redis until its writers have stopped, and then makes the tables ordinary tables
+     * again. Throws as {@link #run} does.
+     */
     public ImportResult finish() throws IOException {
         return run(
                 sidecar.read()
@@ -147,8 +154,9 @@ public final class RedisFollower {
     }
 
     /**
-     * Makes the tables ordinary ones as they are, without contacting Redis: those of the progress file, and the table of
-     * the address's database. Returns their names, and throws as {@link #run} does.
+     * Makes tables ordinary tables again, with the data that they have, and without contacting Redis. This applies to
+     * the tables in the progress file, and to the table of the database in the URL. Returns their names, and throws as
+     * {@link #run} does.
      */
     public List<String> detach() throws IOException {
         var progress = sidecar.read();
@@ -209,7 +217,8 @@ public final class RedisFollower {
         failed = progress.failed;
         addPrimaries(progress.primaries);
         progress.partitions.forEach((database, partitions) -> tables.put(database, open(database, partitions)));
-        // Fails before any change if the token or the cluster version would not allow releasing the tables.
+        // Read each table's status, to fail before any change if the token or the cluster version would not allow
+        // releasing the tables.
         tables.values().forEach(FollowedTable::following);
     }
 
@@ -299,7 +308,10 @@ public final class RedisFollower {
             this.totalKeys = totalKeys;
         }
 
-        /** Leaves the link open, which spools the changes until all snapshots are loaded. */
+        /**
+         * Loads the snapshot of one primary. The replication link stays open, and spools the primary's changes to disk
+         * until all snapshots are loaded.
+         */
         void load(FollowedPrimary next) throws IOException {
             primary = next;
             var link = primary.connect(spoolDirectory());
@@ -401,7 +413,10 @@ public final class RedisFollower {
         confirmAll();
     }
 
-    /** A wrong URL fails at once. But a shard of a cluster may be in a failover, and gets further attempts. */
+    /**
+     * Connects to a primary at the start of a resumed import. A wrong URL fails at once. But a shard of a cluster may
+     * be in a failover, so it gets further attempts.
+     */
     private void resumeFirstTime(FollowedPrimary primary) throws IOException {
         try {
             resume(primary);
@@ -431,7 +446,9 @@ public final class RedisFollower {
         }
     }
 
-    /** Returns whether there was any command. */
+    /**
+     * Reads the transactions that have arrived from a primary, up to one round's worth. Returns whether there were any.
+     */
     private boolean read(FollowedPrimary primary, long waitMillis) throws IOException {
         var link = primary.link();
         long start = link.offset();
@@ -456,7 +473,10 @@ public final class RedisFollower {
         primary.reconnectNanos = System.nanoTime() + RECONNECT_INTERVAL.toNanos();
     }
 
-    /** After a failover, the new primary continues the history of the old one. */
+    /**
+     * Connects to a primary, and asks for the changes after the last one read. This also works after a failover, if the
+     * new primary continues the replication history of the old one.
+     */
     private void resume(FollowedPrimary primary) throws IOException {
         var link = primary.connect(spoolDirectory());
         link.attach(primary.replicationId, primary.read.offset());
@@ -472,7 +492,11 @@ public final class RedisFollower {
         primary.reconnects = 0;
     }
 
-    /** Redis has only checked the offset of the progress file, and the tables may be ahead of that. */
+    /**
+     * After a failover or restart, checks that no table has applied changes that the new primary lacks. Redis has only
+     * checked the offset that it was asked for, which may come from the progress file, and the tables may be ahead of
+     * that offset.
+     */
     private void requireCommonHistory(FollowedPrimary primary) throws IOException {
         long firstNewOffset = primary.lag().connection().replication("second_repl_offset");
         for (var table : tables.values()) {
@@ -485,8 +509,9 @@ public final class RedisFollower {
     }
 
     /**
-     * Finds slots that move to a shard which is not followed, and primaries that were replaced although their links are
-     * intact. A replaced primary that is cut off from its cluster does not know it, but the others do.
+     * Detects slots that move to a shard which is not followed, and primaries that were replaced although their links
+     * are intact. A replaced primary that is cut off from its cluster does not know that it was replaced, but the other
+     * primaries do.
      *
      * @return whether all links are to the current primaries
      */
@@ -508,7 +533,8 @@ public final class RedisFollower {
             }
         });
         for (var one : replaced.entrySet()) {
-            // What has arrived is applied first, because the backlog of the new primary may not reach back so far.
+            // Disconnect only after the commands that have arrived were read, because the backlog of the new primary
+            // may not reach back far enough to repeat them.
             if (!one.getKey().link().awaitCommand(0)) {
                 disconnect(one.getKey(), one.getValue());
             }
@@ -557,7 +583,10 @@ public final class RedisFollower {
         primary.saw(transaction);
     }
 
-    /** The slot by which a command is routed. One that Aitta does not know goes to any partition, which rejects it. */
+    /**
+     * The slot by which a command is routed. A command that Aitta does not know is sent to an arbitrary partition,
+     * which rejects it.
+     */
     private int slotOf(FollowedPrimary primary, List<ByteString> words) {
         String name = RedisTransaction.word(words, 0);
         if (FLUSHES.contains(name)) {
@@ -616,7 +645,7 @@ public final class RedisFollower {
                     .distinct()
                     .collect(Collectors.joining(", "));
             var key = first.size() > 1 ? first.get(1) : ByteString.EMPTY;
-            // A large key of the snapshot has many rows.
+            // A large key of the snapshot has many rows, so report only its first failure.
             if (write.position() >= 0 || !key.equals(lastFailedKey)) {
                 fail(database, key, write.position() < 0 ? problem : names + ": " + problem);
             }
@@ -631,13 +660,16 @@ public final class RedisFollower {
         primaries.forEach(primary -> primary.sent = primary.read);
     }
 
-    /** Applies all that was read. */
+    /** Applies all commands that have been read: one round sends them, and the next one waits for them. */
     private void drain() {
         nextRound();
         nextRound();
     }
 
-    /** Brings the positions of idle partitions up to date too, which shows that they still follow. */
+    /**
+     * Applies all commands that have been read, and then advances the position of every partition, even an idle one.
+     * This verifies that all partitions still follow this import.
+     */
     private void confirmAll() {
         drain();
         var nothing = List.of(new Command(FollowedTable.ALL_SLOTS, List.of()));

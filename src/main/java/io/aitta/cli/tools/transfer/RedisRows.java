@@ -10,8 +10,9 @@ import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * The keys of a live Redis, one page of SCAN at a time. A resumed import repeats the pages that were interrupted. That doubles
- * nothing, because the first row of a key replaces it. Methods throw {@link IOException} if Redis fails. Not thread-safe.
+ * The keys of a live Redis, one page of SCAN at a time. A resumed import repeats the pages that were interrupted. This
+ * duplicates no elements, because the first row of a key replaces the key. Methods throw {@link IOException} if Redis
+ * fails. Not thread-safe.
  */
 public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseable {
     public record Key(int database, ByteString name) {}
@@ -45,7 +46,7 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
         }
     }
 
-    /** The number of keys when the reading began. */
+    /** The number of keys that Redis had when the reading began. */
     public long totalKeys() {
         return totalKeys;
     }

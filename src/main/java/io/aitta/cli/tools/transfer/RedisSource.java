@@ -68,7 +68,10 @@ final class RedisSource implements AutoCloseable {
             return Long.parseLong(text());
         }
 
-        /** A field of a map; {@code absent} if it is nil, or this version of Redis does not have it. */
+        /**
+         * Treats this reply as a map, and returns the value of a field; {@code absent} if the value is nil, or if this
+         * version of Redis does not have the field.
+         */
         Reply field(String name, Object absent) {
             return Lists.partition(list(), 2).stream()
                     .filter(pair -> pair.get(0).text().equals(name) && pair.get(1).value != null)
@@ -78,16 +81,23 @@ final class RedisSource implements AutoCloseable {
         }
     }
 
-    /** A key with what was prefetched: its type, the beginning of its string, and its time to live. */
+    /**
+     * A key with the replies that were prefetched for it: its type, the beginning of its value if it is a string, and
+     * its time to live as of {@code readNanos}.
+     */
     record Key(ByteString name, Reply type, Reply head, Reply millis, long readNanos) {}
 
-    /** @param cursor {@link #START} after the last page */
+    /**
+     * One page of SCAN.
+     *
+     * @param cursor the cursor of the next page; {@link #START} after the last page
+     */
     record Page(List<Key> keys, String cursor) {}
 
     private final RedisAddress address;
     private final Connection connection;
 
-    /** False once the server has shown to be older than Redis 7.4. */
+    /** Whether the server may have hash fields that expire. False once it has turned out to be older than Redis 7.4. */
     private boolean mayExpireFields = true;
 
     RedisSource(RedisAddress address) throws IOException {
@@ -108,12 +118,12 @@ final class RedisSource implements AutoCloseable {
         return call("CLUSTER", "NODES").text();
     }
 
-    /** Changes when the server restarts, which invalidates cursors. */
+    /** The server's run id. It changes when the server restarts, which invalidates SCAN cursors. */
     String runId() {
         return info("server", "run_id").orElse("");
     }
 
-    /** A number in INFO replication. */
+    /** Returns a numeric field of INFO replication. */
     long replication(String field) {
         return Long.parseLong(info("replication", field)
                 .orElseThrow(() -> new JedisDataException("INFO has no " + field + "; Redis 5 or later is needed")));
@@ -134,7 +144,7 @@ final class RedisSource implements AutoCloseable {
                 .findFirst();
     }
 
-    /** The number of keys in each database of the address that has any. */
+    /** The number of keys in each database that the address includes. Empty databases are left out. */
     SortedMap<Integer, Long> databases() {
         var sizes = new TreeMap<Integer, Long>();
         DATABASE.matcher(call("INFO", "keyspace").text())
@@ -165,7 +175,8 @@ final class RedisSource implements AutoCloseable {
     }
 
     /**
-     * Reads a key, unless it is gone.
+     * Reads a key and passes its rows to {@code rows}. Does nothing if the key has been deleted or has expired since
+     * the scan.
      *
      * @throws JedisDataException if this key cannot be copied
      */
@@ -271,7 +282,10 @@ final class RedisSource implements AutoCloseable {
                 .ifPresent(out::add);
     }
 
-    /** The groups' positions are read first, so that what is delivered meanwhile is delivered again, and not lost. */
+    /**
+     * Reads a stream with its consumer groups. The groups' positions are read first, so that entries which Redis
+     * delivers during the copy are delivered again after the import, instead of being lost.
+     */
     private void readStream(ByteString key, RowSplitter out) {
         var groups = call("XINFO", "GROUPS", key).list();
         var idempotency = readIdempotency(key);
@@ -290,7 +304,10 @@ final class RedisSource implements AutoCloseable {
         groups.forEach(group -> readGroup(key, group, out));
     }
 
-    /** Only DUMP shows the idempotent ids of a stream. It blocks Redis, so the stream must be small. */
+    /**
+     * Reads a stream's idempotency settings and ids. Only DUMP shows the ids. DUMP blocks Redis, so a stream that has
+     * such ids must be small.
+     */
     private List<Element> readIdempotency(ByteString key) {
         var stream = call("XINFO", "STREAM", key);
         if (stream.field("iids-tracked", 0).number() == 0) {
@@ -334,7 +351,7 @@ final class RedisSource implements AutoCloseable {
         }
         forEachById(
                 from -> call("XPENDING", key, name, from, "+", PAGE_ELEMENTS),
-                // An entry that XNACK has released has no idle time. Their order cannot be read.
+                // An entry that XNACK has released has no idle time. The order of released entries cannot be read.
                 entry -> out.add(
                         entry.get(2).number() < 0
                                 ? Element.of(
@@ -356,7 +373,10 @@ final class RedisSource implements AutoCloseable {
         return millis.number() < 0 ? -1 : System.currentTimeMillis() - millis.number();
     }
 
-    /** Each page begins with the last id of the previous one, because exclusive ranges need Redis 6.2. */
+    /**
+     * Passes each entry of a paged range to {@code action}. Each page begins with the last id of the previous page,
+     * which is skipped, because exclusive ranges need Redis 6.2.
+     */
     private static void forEachById(Function<String, Reply> pageFrom, Consumer<List<Reply>> action) {
         String last = "-";
         List<Reply> page;

@@ -13,14 +13,17 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * What Redis has done atomically: a command, a MULTI or a script. Redis replicates deterministic effects with absolute times, so
- * commands pass unchanged, whatever their type. The exceptions are those about the stream itself, and about several databases.
+ * What Redis has done atomically, as read from its replication stream: a command, a MULTI or a script. Redis replicates
+ * deterministic effects with absolute times, so commands are passed on unchanged, whatever their data type. The main
+ * exceptions are the commands that control the replication stream itself, and those that affect several databases.
  */
 final class RedisTransaction {
     /** A command that would change a followed database, and that no table can apply. */
     record Unsupported(int database, ByteString key, String problem) {}
 
-    /** What Redis sends by itself, when keys or fields expire. */
+    /**
+     * The commands that Redis itself sends when keys or hash fields expire. They are no proof that a client is writing.
+     */
     private static final Set<String> DELETIONS = Set.of("DEL", "UNLINK", "HDEL");
 
     private final RedisAddress address;
@@ -40,7 +43,7 @@ final class RedisTransaction {
 
     /**
      * @param followed the databases that have had keys so far
-     * @param database the one that is selected
+     * @param database the database that is selected before this transaction
      */
     static RedisTransaction read(ReplicationLink link, RedisAddress address, Set<Integer> followed, int database)
             throws IOException {
@@ -51,7 +54,7 @@ final class RedisTransaction {
         return transaction;
     }
 
-    /** By database, without those that the address excludes. */
+    /** The commands to apply, by database. Databases that the address excludes are left out. */
     SortedMap<Integer, List<List<ByteString>>> commands() {
         return commands;
     }
@@ -60,17 +63,20 @@ final class RedisTransaction {
         return unsupported;
     }
 
-    /** The name of a command with which a node of a Redis Cluster has received or deleted the keys of a slot. */
+    /**
+     * The name of a command in this transaction with which a node of a Redis Cluster has received or deleted the keys
+     * of a slot; empty if there is none.
+     */
     Optional<String> slotMove() {
         return Optional.ofNullable(slotMove);
     }
 
-    /** The database that is selected afterwards. */
+    /** The database that is selected after this transaction. */
     int database() {
         return database;
     }
 
-    /** Whether it shows that a client still writes. */
+    /** Whether this transaction proves that a client is still writing: it has a command other than a deletion. */
     boolean isFromWriter() {
         return isFromWriter;
     }
@@ -128,7 +134,10 @@ final class RedisTransaction {
         }
     }
 
-    /** COPY source destination [DB number] [REPLACE]. It is replicated only if it has copied, so it may always replace. */
+    /**
+     * Adds {@code COPY source destination [DB number] [REPLACE]}. Redis replicates a COPY only if it has succeeded, so
+     * it is safe to always add REPLACE.
+     */
     private void addCopy(List<ByteString> command) {
         int to = database;
         for (int i = 3; i < command.size(); i++) {
@@ -141,7 +150,10 @@ final class RedisTransaction {
         }
     }
 
-    /** Redis makes an approximate trim exact, but leaves its LIMIT, which only replicas accept then, and ignore. */
+    /**
+     * Removes the LIMIT option from XADD or XTRIM. Redis replicates an approximate trim as an exact one, but keeps its
+     * LIMIT. That combination is only accepted by Redis's replicas, which ignore the limit.
+     */
     private static List<ByteString> withoutLimit(List<ByteString> command) {
         for (int i = 2; i < command.size(); i++) {
             switch (word(command, i)) {

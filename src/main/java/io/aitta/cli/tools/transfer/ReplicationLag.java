@@ -8,8 +8,8 @@ import java.util.Locale;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * Measures how far the tables are behind Redis. It asks Redis for its offset on a connection of its own, because a replication
- * link that is stuck looks like one that is idle. Not thread-safe.
+ * Measures how far the tables are behind Redis. It asks Redis for its replication offset on a separate connection,
+ * because a replication link that is stuck looks like one that is idle. Not thread-safe.
  */
 final class ReplicationLag implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofMillis(200);
@@ -28,14 +28,14 @@ final class ReplicationLag implements AutoCloseable {
     private long writtenNanos = sampledNanos;
     private long behindBytes;
 
-    /** Why the last sample has failed; null if it has not. */
+    /** The reason why the last sample failed; null if it succeeded. */
     private String problem;
 
     ReplicationLag(RedisAddress address) {
         this.address = address;
     }
 
-    /** May be called often. */
+    /** Takes a new sample of Redis's offset, unless the last one is recent, so it may be called often. */
     void update(long appliedOffset) {
         long now = System.nanoTime();
         if (now - sampledNanos < INTERVAL.toNanos()) {
@@ -69,7 +69,7 @@ final class ReplicationLag implements AutoCloseable {
         return writtenNanos;
     }
 
-    /** The sum of the bytes, and the longest time, for a user. */
+    /** Describes the lag of all primaries for the user: the sum of the bytes, and the longest time. */
     static String describe(List<ReplicationLag> all) {
         long bytes = 0;
         long nanos = 0;

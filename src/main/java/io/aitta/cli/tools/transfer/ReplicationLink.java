@@ -19,8 +19,9 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * A connection on which Redis treats us as a replica (PSYNC). A thread spools whatever arrives, so that Redis neither keeps its
- * fork nor buffers changes while the cluster is slower than it. Not thread-safe.
+ * A connection on which Redis treats this process as a replica (PSYNC). A thread spools whatever arrives to a temporary
+ * file, so that Redis neither keeps its fork nor buffers changes while the Aitta cluster is slower than Redis. Not
+ * thread-safe.
  *
  * <p>The library redis-replicator is not used. It only logs the commands that it does not know, acknowledges what it has
  * read rather than what is applied, and would be a second decoder of RDB.
@@ -33,7 +34,10 @@ final class ReplicationLink implements AutoCloseable {
     private static final int POLL_MILLIS = 50;
     private static final Duration HEARTBEAT = Duration.ofSeconds(1);
 
-    /** The default repl-timeout of Redis, which sends a PING every 10 s. */
+    /**
+     * How long Redis may be silent before the link counts as broken. This is the default repl-timeout of Redis, which
+     * sends a PING every 10 s.
+     */
     private static final Duration SILENCE = Duration.ofSeconds(60);
 
     /**
@@ -94,17 +98,20 @@ final class ReplicationLink implements AutoCloseable {
         return hasSnapshot;
     }
 
-    /** Names the history that offsets refer to. A failover or a restart of Redis changes it. */
+    /** The id of the replication history that offsets refer to. A failover or a restart of Redis changes it. */
     String replicationId() {
         return replicationId;
     }
 
-    /** The position in the history, in bytes, after the snapshot or the last command that was read. */
+    /** The replication offset, in bytes, after the snapshot or after the last command that was read. */
     long offset() {
         return offset;
     }
 
-    /** See {@link RdbFile#read}. Redis either announces the size, or the mark that will follow the last byte. */
+    /**
+     * Reads the snapshot with {@link RdbFile#read}, and checks that it ends where Redis has announced. Redis announces
+     * either the size, or a marker that will follow the last byte.
+     */
     int readSnapshot(RdbFile.Visitor visitor) throws IOException {
         String header = Resp.line(in);
         long start = in.getCount();
@@ -133,7 +140,7 @@ final class ReplicationLink implements AutoCloseable {
         return command.stream().map(RedisReply::getText).toList();
     }
 
-    /** Tells Redis how far its changes are applied, which its INFO and WAIT report. */
+    /** Tells Redis up to which offset its changes are applied. Redis uses this for INFO and WAIT. */
     void acknowledge(long appliedOffset) {
         acknowledged = appliedOffset;
     }

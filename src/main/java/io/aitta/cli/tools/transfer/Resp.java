@@ -57,7 +57,10 @@ public final class Resp {
         return reply.build();
     }
 
-    /** The next line that is not empty. Redis sends empty ones to keep a replica waiting for its snapshot. */
+    /**
+     * Reads the next line that is not empty. Redis sends empty lines as keep-alives while a replica waits for its
+     * snapshot.
+     */
     static String line(InputStream in) throws IOException {
         var line = new StringBuilder();
         for (int next = in.read(); next != '\n' || line.isEmpty(); next = in.read()) {

@@ -20,7 +20,8 @@ import java.util.stream.Stream;
  * A key with its string, or with a part of its collection.
  *
  * @param key at least one byte
- * @param offset the number of elements in the key's earlier rows. The first row replaces the key
+ * @param offset the number of elements in the key's earlier rows. The row with offset 0 replaces any existing value of
+ *     the key
  * @param remainingMillis the remaining time to live, which must be positive; empty if it never expires
  */
 public record Row(ByteString key, ValueType type, long offset, List<Element> elements, OptionalLong remainingMillis) {
@@ -67,7 +68,10 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         return items().allMatch(ByteString::isValidUtf8) ? UTF_8 : BASE64;
     }
 
-    /** The value in a file. For a collection, it is a JSON array with an array for each element. */
+    /**
+     * The row's value as it is written to a file. For a collection, this is a JSON array with an array for each
+     * element.
+     */
     String text() throws IOException {
         if (isString()) {
             return encode(value());

@@ -111,7 +111,9 @@ public enum RowFormat {
     static final String OFFSET = "offset";
     static final List<String> COLUMNS = List.of(KEY, KEY_ENCODING, VALUE, ENCODING, REMAINING, TYPE, OFFSET);
 
-    /** Jackson's default is less than a value of maximum size in Base64. */
+    /**
+     * Raises Jackson's limit on the length of a string, whose default is too low for a value of maximum size in Base64.
+     */
     private static final StreamReadConstraints LONG_STRINGS = StreamReadConstraints.builder()
             .maxStringLength(SizeLimits.MAX_REQUEST)
             .build();
@@ -125,7 +127,7 @@ public enum RowFormat {
             .build();
     /**
      * Quotes every field. Otherwise the library would not quote a field that starts with a carriage return, and would
-     * lose that when reading.
+     * drop that character when reading.
      */
     static final CsvFactory CSV_FACTORY = CsvFactory.builder()
             .streamReadConstraints(LONG_STRINGS)

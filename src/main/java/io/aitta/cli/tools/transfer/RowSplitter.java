@@ -12,7 +12,10 @@ import java.util.function.Consumer;
 public final class RowSplitter {
     private static final int ROW_BYTES = 64 << 10;
 
-    /** The store repeats the key for each element, but the limit for that is this many times higher. */
+    /**
+     * Each element is charged the key's size divided by this number. The store repeats the key for each element, but
+     * the limit on those repeated bytes is this many times higher than that on a write's size.
+     */
     private static final int KEY_DISCOUNT = 32;
 
     private final Row template;
@@ -35,7 +38,7 @@ public final class RowSplitter {
         bytes += size;
     }
 
-    /** Must be called after the last element. */
+    /** Emits the collected elements as a row. Must be called after the last element. */
     public void flush() {
         if (!elements.isEmpty()) {
             rows.accept(new Row(

@@ -36,15 +36,19 @@ public final class RowWriter implements Pump.Sink<Object> {
             ErrorReason.MALFORMED_REQUEST,
             ErrorReason.WRONG_TYPE);
 
-    /** No cluster can be set to take a larger value. */
+    /** The largest value that any cluster can be configured to accept, in bytes. */
     private static final int MAX_VALUE_BYTES = SizeLimits.MAX_REQUEST / 4;
 
-    /** More than the rows in flight. */
+    /**
+     * The number of keys whose last attempt is remembered. It exceeds the number of rows in flight, so no key is
+     * forgotten while it is being written.
+     */
     private static final int REMEMBERED_KEYS = 4 * Pump.MAX_ROWS;
 
     /**
-     * @param mayBeOwn whether an earlier attempt may have created the key
-     * @param beganNanos when the key's first row was sent, from which its time to live counts
+     * @param mayBeOwn whether an earlier attempt of this import may have created the key, so that an existing key may
+     *     be incomplete
+     * @param beganNanos when the key's first row was sent. The key's time to live counts from then
      */
     private record Attempt(long offset, boolean written, boolean mayBeOwn, long beganNanos) {}
 
@@ -88,7 +92,10 @@ public final class RowWriter implements Pump.Sink<Object> {
                         new Attempt(row.offset(), failure == null && written, resumed || last != null, beganNanos)));
     }
 
-    /** A later row of a hash creates the key if it is missing, which must not prolong its life. */
+    /**
+     * Writes a row, with its time to live reduced by the time since the key's first row. A later row of a hash creates
+     * the key again if it is missing, which must not prolong the key's life.
+     */
     private CompletionStage<Boolean> writeAfter(Row row, long elapsedMillis) {
         if (row.offset() == 0 || row.remainingMillis().isEmpty()) {
             return write(row);
@@ -97,7 +104,10 @@ public final class RowWriter implements Pump.Sink<Object> {
         return left <= 0 ? CompletableFuture.completedStage(false) : write(row.expiringAfter(left));
     }
 
-    /** Writes one row, which is idempotent. The result is false if its key was kept, or has expired since its first row. */
+    /**
+     * Writes one row, which is idempotent. The stage completes with false if the row was left out, because an existing
+     * key was kept, or because the key has expired since its first row.
+     */
     public CompletionStage<Boolean> write(Row row) {
         long millis = row.remainingMillis().orElse(0);
         if (row.isString() && row.value().size() > MAX_VALUE_BYTES) {
@@ -117,8 +127,8 @@ public final class RowWriter implements Pump.Sink<Object> {
     /**
      * Like {@link #write(Row)}, with an expiry time that does not depend on when the write arrives.
      *
-     * @param row without a time to live
-     * @param millis in Unix milliseconds, by the cluster's clock
+     * @param row the row, which must have no time to live
+     * @param millis when the key expires, in Unix milliseconds by the cluster's clock
      */
     public CompletionStage<Boolean> writeExpiringAt(Row row, long millis) {
         if (row.isString()) {
@@ -139,7 +149,10 @@ public final class RowWriter implements Pump.Sink<Object> {
         return isTooLarge ? tooLarge(bytes) : table.execute(command);
     }
 
-    /** A message that is far too large would break the stream that it shares with other rows. */
+    /**
+     * Fails a write without sending it, because a message that is far too large would break the gRPC stream that it
+     * shares with other rows.
+     */
     private static <T> CompletionStage<T> tooLarge(long bytes) {
         return CompletableFuture.failedStage(new Rejected(
                 Rejected.Kind.BAD_INPUT, ErrorReason.VALUE_TOO_LARGE, "a write of " + bytes + " bytes is too large"));

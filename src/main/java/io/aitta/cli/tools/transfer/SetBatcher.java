@@ -19,7 +19,10 @@ import java.util.function.Function;
 public final class SetBatcher {
     private static final int MAX_ENTRIES = 256;
 
-    /** Half of a log entry. The arrays of a larger request would be humongous objects in a node with a small heap. */
+    /**
+     * The size at which a batch is full: about half of a log entry. The arrays of a larger request would be humongous
+     * objects for the garbage collector of a node with a small heap.
+     */
     private static final int MAX_BYTES = 240 << 10;
 
     private record Write(ByteString key, ByteString value, CompletableFuture<Void> result) {}
@@ -39,7 +42,10 @@ public final class SetBatcher {
         this.multiSet = multiSet;
     }
 
-    /** The stage fails with the {@link AittaException} of this key. */
+    /**
+     * Writes a key, alone or as part of a batch. If that key fails, the stage fails with the key's own
+     * {@link AittaException}.
+     */
     public CompletionStage<?> set(ByteString key, ByteString value) {
         long bytes = (long) key.size() + value.size();
         if (bytes > MAX_BYTES / 2) {
@@ -55,15 +61,15 @@ public final class SetBatcher {
         collected.add(write);
         collectedBytes += bytes;
         boolean isFull = collected.size() == MAX_ENTRIES || collectedBytes >= MAX_BYTES;
-        return isFull || batchesInFlight == 0 ? take() : List.of();
+        return isFull || batchesInFlight == 0 ? takeBatch() : List.of();
     }
 
     /** Returns the batch to send now, which may be empty. */
     private synchronized List<Write> batchCompleted() {
-        return --batchesInFlight == 0 && !collected.isEmpty() ? take() : List.of();
+        return --batchesInFlight == 0 && !collected.isEmpty() ? takeBatch() : List.of();
     }
 
-    private List<Write> take() {
+    private List<Write> takeBatch() {
         var batch = collected;
         collected = new ArrayList<>();
         collectedBytes = 0;

@@ -10,15 +10,15 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * A pipe through a temporary file, whose writer never waits for its reader. The file shrinks whenever the reader has caught up.
- * Thread-safe.
+ * A pipe through a temporary file, whose writer never waits for its reader. The file is truncated whenever the reader
+ * has caught up. Thread-safe.
  */
 final class Spool extends InputStream {
     private final FileChannel file;
     private long readPosition;
     private long writePosition;
 
-    /** What the reader gets after the last byte; null while more may come. */
+    /** The exception that the reader gets after the last byte; null while more bytes may come. */
     private IOException end;
 
     Spool(Path directory) throws IOException {

@@ -19,8 +19,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * The rows of a scan. While one page is written the next is fetched, and no more than these two are held. Each row has its own
- * origin, so that all are counted.
+ * The rows of a table scan, as the source of an export. While one page is written the next is fetched, and no more than
+ * these two are held in memory. Each row has its own origin, so that the {@link Pump} counts all rows of a collection.
  *
  * @param pages fetches the page after a cursor. The scan must continue even if its snapshot is lost; see {@link
  *     io.aitta.client.AittaTable#scanPage}

@@ -1,7 +1,7 @@
 package io.aitta.cli.tools.transfer;
 
 /**
- * What a {@link Pump} has moved. Rows with one origin count once.
+ * Counts the rows that a {@link Pump} has moved. Consecutive rows with the same origin count once.
  *
  * @param leftOut rows that the sink did not need, because their keys existed or had expired
  * @param bytes the size of the keys and values that were written

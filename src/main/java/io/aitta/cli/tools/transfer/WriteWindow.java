@@ -21,10 +21,16 @@ import java.util.function.Supplier;
  * @param <T> the result of a write
  */
 public final class WriteWindow<T> {
-    /** Nodes that slow their writers down still take this much in 2 s, which is well within the deadline of a call. */
+    /**
+     * The maximum number of bytes in flight. Even a node that throttles its writers accepts this much in 2 s, which is
+     * well within the deadline of a call.
+     */
     private static final long MAX_BYTES = 8L << 20;
-    /** The rejections that are worth a backoff. For others, it would only delay every write in the window. */
-    private static final Set<ErrorReason> TOO_FAST = Set.of(ErrorReason.QUOTA_EXCEEDED, ErrorReason.OVERLOADED);
+    /**
+     * The rejections after which a retry waits for a backoff. For other failures, a backoff would only delay every
+     * write in the window.
+     */
+    private static final Set<ErrorReason> BACKOFF_REASONS = Set.of(ErrorReason.QUOTA_EXCEEDED, ErrorReason.OVERLOADED);
 
     private static final Backoff BACKOFF_MILLIS = new Backoff(100, 500);
 
@@ -49,7 +55,7 @@ public final class WriteWindow<T> {
      * Starts a write when the window has capacity.
      *
      * @param bytes the size of what is written
-     * @param then receives the result, or null and the error of the last attempt
+     * @param then receives the result and null, or null and the error of the last attempt
      */
     public void add(long bytes, Supplier<CompletionStage<T>> write, BiConsumer<T, AittaException> then) {
         awaitCapacity(bytes);
@@ -87,7 +93,7 @@ public final class WriteWindow<T> {
         }
     }
 
-    /** Waits until nothing is in flight. */
+    /** Waits until nothing is in flight, and delivers all results. */
     public void settle() {
         while (!pending.isEmpty()) {
             settleFirst();
@@ -119,7 +125,7 @@ public final class WriteWindow<T> {
 
     private void settle(Pending<T> write) throws InterruptedException {
         var outcome = write.outcome();
-        boolean isInDoubt = false;
+        boolean isOutcomeUnknown = false;
         for (int attempt = 1; ; attempt++) {
             T result = null;
             AittaException failure = null;
@@ -129,13 +135,13 @@ public final class WriteWindow<T> {
                 failure = AittaException.of(e);
             }
             if (failure == null || attempt >= tries || failure.retryAfter().isEmpty()) {
-                write.then().accept(result, failure != null && isInDoubt ? failure.afterLostTry() : failure);
+                write.then().accept(result, failure != null && isOutcomeUnknown ? failure.afterLostTry() : failure);
                 return;
             }
-            isInDoubt |= failure instanceof OutcomeUnknown;
+            isOutcomeUnknown |= failure instanceof OutcomeUnknown;
             // Back off here, because the client fails fast once its retry budget is exhausted. The first retry needs no
             // delay, since that failure may be old.
-            if (attempt > 1 && TOO_FAST.contains(failure.reason())) {
+            if (attempt > 1 && BACKOFF_REASONS.contains(failure.reason())) {
                 Thread.sleep(BACKOFF_MILLIS.delay(attempt - 2));
             }
             outcome = write.write().get();

@@ -10,9 +10,9 @@
  *   restore           BackupRows -&gt; RestoreTarget    (in the package backup)
  * </pre>
  *
- * <p>{@code RowFormat} defines the file formats. {@link io.aitta.cli.tools.transfer.RedisFollower} is no pump: its writes are
- * not idempotent, so each partition stores its own position, in the same operation as the changes. In the other
- * direction, {@link io.aitta.cli.tools.transfer.RedisExporter} pumps the first copy and then follows the binlogs, and Redis
- * stores the position.
+ * <p>{@code RowFormat} defines the file formats. {@link io.aitta.cli.tools.transfer.RedisFollower} does not use a
+ * {@code Pump}: its writes are not idempotent, so each partition stores its own position, in the same operation as the
+ * changes. In the other direction, {@link io.aitta.cli.tools.transfer.RedisExporter} uses a {@code Pump} for the first
+ * copy and then follows the binlogs, and Redis stores the position.
  */
 package io.aitta.cli.tools.transfer;

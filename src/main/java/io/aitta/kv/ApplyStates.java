@@ -9,7 +9,10 @@ import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Following;
 import java.util.Optional;
 
-/** How a data entry changes a replica's apply state, apart from its index and term. */
+/**
+ * Computes how the {@link Effects} of a log entry change a replica's apply state. The caller sets the index and the
+ * term.
+ */
 public final class ApplyStates {
     private ApplyStates() {}
 
@@ -17,7 +20,11 @@ public final class ApplyStates {
         return state.hasFollowing() ? Optional.of(state.getFollowing()) : Optional.empty();
     }
 
-    /** @throws IllegalArgumentException if the entry splits off anything but the highest of the owned buckets */
+    /**
+     * Updates {@code state} in place for one log entry, and returns it.
+     *
+     * @throws IllegalArgumentException if the entry splits off anything but the highest of the owned buckets
+     */
     public static ApplyStateRecord.Builder advance(ApplyStateRecord.Builder state, Effects effects) {
         var following = followingOf(state);
         for (Change change : effects.getChangesList()) {

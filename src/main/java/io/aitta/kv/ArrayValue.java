@@ -40,7 +40,10 @@ public final class ArrayValue {
         return rows.metadata().isEmpty() ? 0 : index(rows.metadata());
     }
 
-    /** Counts as a write even if the index stays the same, as it does for WATCH in Redis. */
+    /**
+     * Sets the index that ARINSERT writes next. This counts as a write even if the index stays the same, so it aborts a
+     * transaction that WATCHes the key, as in Redis.
+     */
     public void setNext(long index) {
         rows.touch();
         rows.setMetadata(index == 0 ? ByteString.EMPTY : name(index));
@@ -61,7 +64,8 @@ public final class ArrayValue {
     }
 
     /**
-     * Visits the values from one index to another, both included, while the visitor returns true. It must not write.
+     * Visits the values from one index to another, both included, while the visitor returns true. The visitor must not
+     * write to the array.
      *
      * @param to may be lower than {@code from}, for descending order
      */
@@ -74,7 +78,10 @@ public final class ArrayValue {
                 (name, value) -> visitor.test(index(name), value));
     }
 
-    /** Deletes the values between two indexes, both included and in any order. It reads them, to return their number. */
+    /**
+     * Deletes the values between two indexes, both included and in any order, and returns how many were deleted.
+     * Counting the values requires reading them.
+     */
     public long deleteRange(long one, long other) {
         boolean isAscending = Long.compareUnsigned(one, other) <= 0;
         long[] count = {0};
@@ -83,7 +90,7 @@ public final class ArrayValue {
         return count[0];
     }
 
-    /** Replaces all values by these, from index 0 on. */
+    /** Replaces the contents of the array by {@code values}, which get the indexes from 0 on. */
     public void replaceAll(List<ByteString> values) {
         rows.clear();
         for (int i = 0; i < values.size(); i++) {
@@ -98,12 +105,12 @@ public final class ArrayValue {
 
     // ---- as elements --------------------------------------------------------------------------------------------
 
-    /** False for the element that holds {@link #next}. */
+    /** Whether an element is an index with its value, as opposed to the element that holds {@link #next}. */
     public static boolean isValue(Element element) {
         return !element.get(0).equals(NEXT);
     }
 
-    /** The element for {@link #next}; empty for 0. */
+    /** The element that exports {@link #next}; empty if the index is 0, which is the default. */
     public static Optional<Element> nextElement(long index) {
         return index == 0 ? Optional.empty() : Optional.of(Element.of(NEXT, Long.toUnsignedString(index)));
     }

@@ -10,15 +10,18 @@ import java.util.function.BiConsumer;
 import java.util.stream.IntStream;
 
 /**
- * How a large string is stored: like a collection, as a header and rows. The header's metadata is the string's length. A
- * row holds one chunk, and its name is the chunk's index. Chunks may be missing or short, and what they lack reads as
- * zero bytes, so a sparse bitmap takes little space. At least one chunk exists.
+ * How a large string is stored: like a collection, as a header and rows. The header's metadata is the string's length.
+ * A row holds one chunk, and its name is the chunk's index. Chunks may be missing or short, and the missing bytes read
+ * as zero, so a sparse bitmap takes little space. At least one chunk exists.
  */
 public final class Chunks {
     /** The size of a full chunk. It is part of the format of log entries, the store and backups. */
     static final int BYTES = 8 << 10;
 
-    /** A string up to this size is one row. Reading chunks takes a snapshot and a seek, which pays only above it. */
+    /**
+     * The maximum size in bytes of a string that is stored in one row. Reading chunks takes a snapshot and a seek,
+     * which is worthwhile only for larger strings.
+     */
     public static final int MAX_UNCHUNKED = 16 << 10;
 
     private Chunks() {}
@@ -33,7 +36,7 @@ public final class Chunks {
         return isChunked(row) ? lengthIn(row.getValue()) : row.getValue().size();
     }
 
-    /** The inverse of {@link #metadata}. */
+    /** The length in bytes of a chunked string, decoded from the {@link #metadata} in its header. */
     public static int lengthIn(ByteString metadata) {
         return (int) Elements.numberAt(metadata, 0, Integer.BYTES);
     }
@@ -42,7 +45,7 @@ public final class Chunks {
         return Elements.bigEndian(length, Integer.BYTES);
     }
 
-    /** The number of chunks that cover so many bytes. */
+    /** The number of chunks that cover a string of {@code length} bytes. */
     static int count(int length) {
         return (int) (((long) length + BYTES - 1) / BYTES);
     }
@@ -61,7 +64,7 @@ public final class Chunks {
         return IntStream.range(0, count(length)).mapToObj(Chunks::name).toList();
     }
 
-    /** A view of one chunk of a whole string; empty beyond its end. */
+    /** A view of one chunk of a complete string; empty if the chunk lies beyond the end of the string. */
     static ByteString chunkOf(ByteString value, int index) {
         int from = Math.min(value.size(), index * BYTES);
         return value.substring(from, from + Math.min(BYTES, value.size() - from));
@@ -90,7 +93,10 @@ public final class Chunks {
         return range.bytes();
     }
 
-    /** The row that a key would have if no string were chunked. */
+    /**
+     * Returns a key's row with the complete string as its value, reading the chunks if the string is chunked. Any other
+     * row is returned unchanged.
+     */
     public static StoredValue whole(RowReader rows, ByteString key, StoredValue row) {
         return isChunked(row)
                 ? withoutBytes(row).toBuilder()
@@ -99,7 +105,10 @@ public final class Chunks {
                 : row;
     }
 
-    /** The row of a key as if its string, chunked or not, were empty. A collection's header stays as it is. */
+    /**
+     * Returns a key's row without the string's bytes or chunk count, but with its version and expiry time. The header
+     * of a collection is returned unchanged.
+     */
     public static StoredValue withoutBytes(StoredValue row) {
         return ValueTypes.of(row) == ValueType.VALUE_TYPE_STRING
                 ? row.toBuilder().clearValue().clearFields().clearType().build()
@@ -126,12 +135,12 @@ public final class Chunks {
             }
         }
 
-        /** Not a copy. */
+        /** The assembled bytes. This is the internal buffer, not a copy. */
         public byte[] array() {
             return bytes;
         }
 
-        /** No chunk may be added afterwards. */
+        /** The assembled bytes, without a copy. No chunk may be added afterwards. */
         public ByteString bytes() {
             return UnsafeByteOperations.unsafeWrap(bytes);
         }

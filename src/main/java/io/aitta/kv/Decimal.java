@@ -55,7 +55,7 @@ public final class Decimal {
      * Adds to an integer.
      *
      * @param current empty counts as 0
-     * @throws Rejected if it is not an integer, or the sum does not fit into 64 bits
+     * @throws Rejected if {@code current} is not an integer, or the sum does not fit into 64 bits
      */
     public static long add(Optional<ByteString> current, long amount) throws Rejected {
         long number = 0;
@@ -78,8 +78,8 @@ public final class Decimal {
     }
 
     /**
-     * Parses a decimal number and rounds it to the digits that are written. Empty if the text is not a number, or if
-     * the number is too large.
+     * Parses a decimal number and rounds it to {@value #FRACTION_DIGITS} digits after the point. Empty if the text is
+     * not a number, or if the number is too large.
      */
     public static Optional<BigDecimal> parseFraction(ByteString text) {
         if (text.size() > MAX_TEXT_BYTES || !text.isValidUtf8()) {
@@ -89,7 +89,10 @@ public final class Decimal {
         return DECIMAL.matcher(digits).matches() ? rounded(new BigDecimal(digits)) : Optional.empty();
     }
 
-    /** Empty if the number is too large. */
+    /**
+     * Rounds to {@value #FRACTION_DIGITS} digits after the point. Empty if the number has more than
+     * {@value #MAX_WHOLE_DIGITS} digits before the point.
+     */
     public static Optional<BigDecimal> rounded(BigDecimal number) {
         // The number of digits before the point; negative if zeros follow the point. It is checked first, because the
         // digits of a very large number would fill the memory.

@@ -6,14 +6,16 @@ import java.util.function.Supplier;
 
 /**
  * Lets an {@link Evaluator} defer an operation that would have to wait for the disk. The operation then has no effect,
- * and neither have the later ones of its connection in the same batch. Their lane sends them again when their rows have been
- * loaded. The other connections' operations are evaluated as usual.
+ * and neither have the later operations of the same client connection in that batch. Their lane (the sending node's
+ * queue of writes for this partition) sends them again when their rows have been loaded. The other connections'
+ * operations are evaluated as usual.
  *
- * <p>For this purpose each operation of a batch has a <em>tag</em>: the number of its connection, and whether it may be
- * deferred for its own rows. Connections that happen to have the same number are merely kept in order with each other.
+ * <p>For this purpose each operation of a batch has a <em>tag</em>: the number of its connection, and whether the
+ * operation may be deferred when its own rows are not in memory. Connections that happen to have the same number are
+ * merely kept in order with each other.
  */
 public interface Deferral {
-    /** Every operation waits for its rows. */
+    /** Defers nothing: every operation waits until its rows have been read from the disk. */
     Deferral NEVER = new Deferral() {
         @Override
         public <T> T withoutWaiting(Supplier<T> evaluation) {
@@ -26,17 +28,25 @@ public interface Deferral {
         }
     };
 
-    /** @throws RowReader.NotCached if the evaluation needs a row that only a slow disk has */
+    /**
+     * Runs an evaluation without letting it block on a slow disk, and returns its result.
+     *
+     * @throws RowReader.NotCached if the disk is slow and the evaluation needs a row that is not in memory
+     */
     <T> T withoutWaiting(Supplier<T> evaluation);
 
     /**
-     * Starts to load the rows of an operation that the evaluator itself has made.
+     * Starts to load the rows of an operation that the evaluator itself has created: the removal of expired keys.
      *
-     * @return tells whether the loading has ended
+     * @return a check that returns true once the loading has finished
      */
     BooleanSupplier loadInBackground(byte[] operation);
 
-    /** @param connection at least 0 */
+    /**
+     * Packs a connection number and the permission to defer into the tag of an operation.
+     *
+     * @param connection at least 0
+     */
     static int tag(int connection, boolean mayDefer) {
         return connection << 1 | (mayDefer ? 1 : 0);
     }

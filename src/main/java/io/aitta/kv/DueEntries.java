@@ -17,7 +17,12 @@ final class DueEntries {
     /** How many entries one seek reads. */
     private static final int RUN = 4;
 
-    /** Row keys that were read ahead in one bucket; not empty. */
+    /**
+     * Due entries that one seek has read from the expiry index of one bucket.
+     *
+     * @param keys the row keys of the entries, the earliest first; not empty
+     * @param mayContinue whether the bucket may have further due entries after these
+     */
     private record Run(ArrayDeque<byte[]> keys, boolean mayContinue) {}
 
     private final PriorityQueue<Run> runs =
@@ -33,7 +38,10 @@ final class DueEntries {
         }
     }
 
-    /** At most {@code limit} entries, the earliest first; fewer if keys are long. */
+    /**
+     * Returns the next due entries, the earliest first: at most {@code limit}, and fewer if their keys add up to
+     * {@link SizeLimits#MESSAGE} bytes.
+     */
     List<ExpiryEntry> take(int limit) {
         var due = new ArrayList<ExpiryEntry>();
         long bytes = 0;

@@ -54,8 +54,8 @@ public final class EffectsCodec {
     }
 
     /**
-     * Decodes only the time and the messages of an entry, which is cheap enough for every entry that is applied. The result
-     * does not refer to {@code entry}.
+     * Decodes only the timestamp and the published pub/sub messages of an entry, which is cheap enough for every entry
+     * that is applied. The result does not refer to {@code entry}.
      *
      * @throws IllegalArgumentException if the bytes are not an entry
      */

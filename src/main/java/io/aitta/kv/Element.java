@@ -30,7 +30,11 @@ import java.util.stream.Stream;
 public record Element(List<ByteString> items) {
     private static final int ITEM_OVERHEAD = 16;
 
-    /** @param items byte strings, or objects that stand for their text */
+    /**
+     * Creates an element from its items.
+     *
+     * @param items each a {@code ByteString}, or any other object, whose {@code toString()} is stored as UTF-8
+     */
     public static Element of(Object... items) {
         return new Element(Stream.of(items)
                 .map(item -> item instanceof ByteString bytes ? bytes : ByteString.copyFromUtf8(item.toString()))
@@ -77,7 +81,7 @@ public record Element(List<ByteString> items) {
         return items.subList(position, items.size());
     }
 
-    /** The approximate size in a message. */
+    /** The approximate size of this element in a message, in bytes. */
     public long bytes() {
         return items.stream().mapToLong(item -> item.size() + ITEM_OVERHEAD).sum();
     }

@@ -25,7 +25,10 @@ import java.util.function.BiPredicate;
  * of one collection, in order.
  */
 public final class ElementCodec {
-    /** The changes of a list that write only new items. Others move items to new rows. */
+    /**
+     * The list events whose written rows are all new items. Other events, such as {@code linsert}, also write existing
+     * items to new rows, which watchers must not see as additions.
+     */
     private static final Set<String> LIST_WRITES = Set.of("lpush", "rpush", "lset");
 
     private static final Set<String> SET_REMOVALS = Set.of("srem", "spop");
@@ -38,7 +41,10 @@ public final class ElementCodec {
     private final ValueType type;
     private final StreamElements stream = new StreamElements();
 
-    /** The last row of a hash that held no value. */
+    /**
+     * The most recently decoded row of a hash that was not a field's value. If the next field has an expiry time, this
+     * is the row that holds the time.
+     */
     private HashField timeRow = HashField.getDefaultInstance();
 
     public ElementCodec(ValueType type) {
@@ -46,14 +52,17 @@ public final class ElementCodec {
     }
 
     /**
-     * The element in a stored row; empty for a row of an index. The field of a hash must directly follow its {@link
-     * HashValue#timeRowOf time row}, if it has one.
+     * Decodes the element in a stored row; empty for an auxiliary row, such as an index entry. For a hash field with an
+     * expiry time, the caller must pass the field's {@link HashValue#timeRowOf time row} directly before its value row.
      */
     public Optional<Element> decode(ByteString storedName, ByteString value) {
         return elementOf(withoutGeneration(type, storedName), value);
     }
 
-    /** The element in the stored metadata, if the type has one. It follows the others. */
+    /**
+     * Decodes the element that a stream or an array keeps in its metadata; empty if there is no such element. It
+     * belongs after all elements that are decoded from rows.
+     */
     public Optional<Element> decodeMetadata(ByteString stored) {
         return switch (type) {
             case VALUE_TYPE_STREAM -> Optional.of(StreamElements.state(withoutGeneration(type, stored)));
@@ -83,7 +92,9 @@ public final class ElementCodec {
         return Optional.of(Element.field(name.get(), value, expires ? HashValue.number(timeRow.getValue(), 0) : 0));
     }
 
-    /** What watchers see of a change: see {@code Event.fields} in kv.proto. */
+    /**
+     * The elements that a change has written or removed, as watchers see them: see {@code Event.fields} in kv.proto.
+     */
     public static List<HashField> changedElements(Change change) {
         var type = change.getType();
         var fields = new ArrayList<HashField>();
@@ -94,7 +105,8 @@ public final class ElementCodec {
                         case VALUE_TYPE_LIST ->
                             Optional.of(ByteString.EMPTY)
                                     .filter(none -> row.hasValue() && LIST_WRITES.contains(change.getEvent()));
-                        // A removal also renumbers a member that stays.
+                        // A removal also rewrites the row of a remaining member, to give it the freed number. Watchers
+                        // must not see that write.
                         case VALUE_TYPE_SET ->
                             SetValue.memberOf(name)
                                     .filter(member -> !row.hasValue() || !SET_REMOVALS.contains(change.getEvent()));
@@ -119,7 +131,8 @@ public final class ElementCodec {
     }
 
     /**
-     * Reads a page, which has at least one row but may have no element.
+     * Reads one page of a collection. A page advances by at least one row, but has no elements if all its rows are
+     * auxiliary, such as index entries.
      *
      * @param cursor empty for the first page
      * @param byScore whether a sorted set is read in the order of its scores; ignored for other types
@@ -180,7 +193,10 @@ public final class ElementCodec {
         return Element.of(entry.member(), Scores.format(entry.score()));
     }
 
-    /** A short prefix of {@code next} that is still after {@code last}. A name may have megabytes, and a cursor should not. */
+    /**
+     * Returns a cursor: a short prefix of {@code next} that still sorts after {@code last}. The whole name would do,
+     * but it may be megabytes long.
+     */
     private static ByteString between(ByteString last, ByteString next) {
         int common = 0;
         while (common < last.size() && last.byteAt(common) == next.byteAt(common)) {
@@ -189,7 +205,10 @@ public final class ElementCodec {
         return next.substring(0, Math.min(next.size(), Math.max(SHORT_CURSOR_BYTES, common + 1)));
     }
 
-    /** Skips indexes, and the tombstones in front of a queue. */
+    /**
+     * The row name at which the first page begins. It skips the index rows of a set or sorted set, and the tombstones
+     * that popped items have left before the head of a list.
+     */
     private static ByteString firstName(Elements rows, ValueType type) {
         return switch (type) {
             case VALUE_TYPE_LIST -> new ListValue(rows).from(ListValue.End.LEFT).from();
@@ -200,9 +219,10 @@ public final class ElementCodec {
     }
 
     /**
-     * Adds elements to a collection, and saves it. Except in a list, adding them again changes nothing.
+     * Adds elements to a collection, and saves the collection. Adding the same elements again changes nothing, except
+     * in a list, which appends them again.
      *
-     * @throws IllegalArgumentException if they are malformed; nothing is saved then
+     * @throws IllegalArgumentException if the elements are malformed; nothing is saved then
      */
     public static void load(Elements rows, ValueType type, List<Element> elements, String event) {
         checkArgument(!elements.isEmpty(), "the collection is empty");

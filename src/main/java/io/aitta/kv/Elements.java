@@ -22,8 +22,8 @@ import java.util.function.BiPredicate;
  *
  * <p>Stored names and metadata begin with a <em>generation</em>, which is chosen when the key is created and is hidden
  * from callers. A queue that is emptied and created again therefore does not iterate over the tombstones of its
- * predecessors. Correctness does not depend on it, so generations may repeat. Hashes have none, because their names are
- * part of the gRPC API, and neither have strings, whose successors overwrite the same names.
+ * predecessors. Correctness does not depend on generations, so they may repeat. Hashes have no generation, because
+ * their names are part of the gRPC API. Neither have strings, because a new string overwrites the same chunk names.
  *
  * <p>A new hash, set, sorted set or list is <em>packed</em>: its rows are stored in its header, as {@link PackedRows}. Reading
  * it takes one lookup, and deleting it leaves one tombstone. The write that makes it too large <em>unpacks</em> it into
@@ -31,14 +31,17 @@ import java.util.function.BiPredicate;
  * has written, for watchers and backups.
  */
 public final class Elements {
-    /** By unsigned bytes. Protobuf's comparator does the same with iterators, which took a fifth of SMEMBERS. */
+    /**
+     * The order of row names: by unsigned bytes. Protobuf's comparator has the same order, but uses iterators, which
+     * took a fifth of the time of SMEMBERS.
+     */
     public static final Comparator<ByteString> ORDER = Elements::compare;
 
     private static final int GENERATION_BYTES = Short.BYTES;
 
     /**
-     * More rows are deleted with a range tombstone. Each of those slows down reads until it is compacted, so fewer rows
-     * are deleted one by one.
+     * Up to this many rows are deleted one by one, and more with a range tombstone. Range tombstones are avoided for
+     * small deletions because each one slows down reads until it is compacted.
      */
     static final int FEW_ROWS = 128;
 
@@ -49,7 +52,7 @@ public final class Elements {
     private final ValueType type;
     private final ByteString generation;
 
-    /** What all row keys begin with, up to and including the generation. */
+    /** The common prefix of the row keys of this collection, up to and including the generation. */
     private final byte[] prefix;
 
     private final RowBatch writes = new RowBatch();
@@ -57,10 +60,15 @@ public final class Elements {
     /** Reads the rows while the collection is not packed. */
     private RowReader rows;
 
-    /** All rows, including the {@link #writes}; null if the collection is not packed. */
+    /**
+     * All rows of a packed collection, with the buffered {@link #writes} applied; null if the collection is not packed.
+     */
     private PackedRows packed;
 
-    /** The rows that were packed when this handle unpacked them, and that the store does not have yet; usually null. */
+    /**
+     * The rows that were in the header when this handle unpacked the collection. The store does not have them as
+     * separate rows yet, so {@link #save} logs them. Null unless this handle has unpacked a stored collection.
+     */
     private RowBatch unpacked;
 
     /** Whether the current operation had already written the collection when this handle was opened. */
@@ -77,7 +85,7 @@ public final class Elements {
     private boolean isReplacement;
     private boolean isChanged;
 
-    /** @param header null to begin without rows */
+    /** @param header the key's current row; null to begin with an empty collection */
     private Elements(
             KeySpace keys, ByteString key, ValueType type, StoredValue header, long timeToLiveMillis, boolean isRaw) {
         this.keys = keys;
@@ -123,7 +131,10 @@ public final class Elements {
         return new Elements(keys, key, type, keys.get(key, type).orElse(null), timeToLiveMillis, false);
     }
 
-    /** Like {@link #open}, but names and metadata are as stored. For copying a collection of any type. */
+    /**
+     * Like {@link #open}, but row names and metadata include the generation, as they do in the store. This is for
+     * copying a collection of any type.
+     */
     public static Elements raw(KeySpace keys, ByteString key, ValueType type, long timeToLiveMillis) throws Rejected {
         return new Elements(keys, key, type, keys.get(key, type).orElse(null), timeToLiveMillis, true);
     }
@@ -140,7 +151,10 @@ public final class Elements {
         return elements;
     }
 
-    /** The stored names of a collection's rows, expired or not; null unless they are few and cheap to read. */
+    /**
+     * The stored names of all rows of a collection, even if it has expired, so that the rows can be deleted one by one.
+     * Null if there are more than {@link #FEW_ROWS}, or if the operation has no budget left to read them.
+     */
     static List<ByteString> fewNames(KeySpace keys, ByteString key, StoredValue header) {
         if (Chunks.isChunked(header)) {
             int length = Chunks.length(header);
@@ -150,7 +164,8 @@ public final class Elements {
         if (header.getFields() <= FEW_ROWS && !keys.shouldYield()) {
             var elements = of(keys, key, header);
             if (elements.type == ValueType.VALUE_TYPE_HASH) {
-                // Without a generation, the tombstones of all earlier expiry times lie among these rows.
+                // A hash has no generation, so a plain iteration over its expiry rows would step over the tombstones of
+                // all earlier expiry times. The hash's own index skips them.
                 names.addAll(new HashValue(elements).expiryRows());
             }
             elements.visit((name, value) -> names.add(elements.generation.concat(name))
@@ -170,12 +185,14 @@ public final class Elements {
         return Integer.compare(one.size(), other.size());
     }
 
-    /** The first possible name after this one. */
+    /** The smallest name that sorts after {@code name}. */
     public static ByteString after(ByteString name) {
         return name.concat(ZERO);
     }
 
-    /** The lowest bytes of a number, which sort as the unsigned number does. */
+    /**
+     * Encodes the lowest {@code bytes} bytes of a number, big-endian, so that encodings sort like the unsigned numbers.
+     */
     public static ByteString bigEndian(long number, int bytes) {
         return ByteString.copyFrom(
                 ByteBuffer.allocate(Long.BYTES).putLong(number).array(), Long.BYTES - bytes, bytes);
@@ -202,7 +219,10 @@ public final class Elements {
         return keys.nowMillis();
     }
 
-    /** Empty for a new collection. */
+    /**
+     * The type-specific bytes in the collection's header, such as the positions of a list's ends. Empty for a new
+     * collection.
+     */
     public ByteString metadata() {
         return metadata;
     }
@@ -223,8 +243,9 @@ public final class Elements {
     /**
      * Visits the rows from {@code from} (inclusive) to {@code to} (exclusive; null for the end).
      *
-     * @param reverse whether to begin with the last of them
-     * @param visitor gets name and value, and returns whether to continue. It must not write to this collection
+     * @param reverse whether to begin with the last row of the range
+     * @param visitor gets name and value, and returns whether to continue. The visitor must not write to this
+     *     collection
      * @return whether the visitor stopped the iteration
      */
     public boolean visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
@@ -250,13 +271,17 @@ public final class Elements {
 
     // ---- writing ------------------------------------------------------------------------------------------------
 
-    /** Every change repeats the metadata, so it should be small. */
+    /** Replaces the metadata. Every logged change of the collection repeats the metadata, so it should be small. */
     public void setMetadata(ByteString next) {
         isChanged |= !next.equals(metadata);
         metadata = next;
     }
 
-    /** @param millis 0 for never */
+    /**
+     * Sets the expiry time of the key.
+     *
+     * @param millis in Unix milliseconds; 0 for never
+     */
     public void expireAt(long millis) {
         isChanged |= millis != expiresAtMillis;
         expiresAtMillis = millis;
@@ -320,12 +345,18 @@ public final class Elements {
         isChanged = true;
     }
 
-    /** No operation can write more rows than this. */
+    /** An upper bound for the number of rows that the current operation can write within its size limit. */
     public int maxWrittenRows() {
         return keys.rows().maxBytes() / MeteredRows.ROW_OVERHEAD;
     }
 
-    /** Accounts for rows that will be written, or that are collected for it: all so far, and the last one. */
+    /**
+     * Accounts for the memory of a row that is buffered, or that a command has collected in order to write or delete
+     * it. Aborts the operation if such rows exceed its size limit.
+     *
+     * @param totalBytes the size of all such rows so far, including the new row
+     * @param bytes the size of the new row
+     */
     void hold(long totalBytes, int bytes) {
         keys.rows().requireWritable(totalBytes);
         keys.hold(bytes);
@@ -333,11 +364,14 @@ public final class Elements {
 
     /** Whether optional work may read another row of any size, without reaching the operation's read limit. */
     boolean mayReadMore() {
-        // After a clear, all rows are among the buffered writes.
+        // After a clear, all rows are among the buffered writes, so reading them does not count against the limit.
         return isCleared || keys.rows().hasReadLessThanHalf();
     }
 
-    /** Deletes the {@code count} rows from {@code from} to {@code to} (exclusive), at a cost that is bounded. */
+    /**
+     * Deletes the rows from {@code from} to {@code to} (exclusive), of which there must be exactly {@code count}. The
+     * cost is bounded, because many rows are deleted with one range tombstone.
+     */
     public void deleteRange(ByteString from, ByteString to, long count) {
         var names = new ArrayList<ByteString>();
         if (count > 0 && count <= FEW_ROWS) {
@@ -355,7 +389,7 @@ public final class Elements {
         }
     }
 
-    /** Deletes all rows, at a cost that is bounded. */
+    /** Deletes all rows, at a cost that does not depend on their number. */
     public void clear() {
         writes.deleteRange(prefix, afterPrefix(prefix));
         packed = keys.mayPack() && PackedRows.supports(type) ? PackedRows.EMPTY : null;
@@ -414,9 +448,10 @@ public final class Elements {
     // ---- unpacking ----------------------------------------------------------------------------------------------
 
     /**
-     * Keeps packing from running requests into their size limit. A collection is unpacked while that is still cheap,
-     * although each separate row repeats the key. And a transaction or script that writes one collection thousands of times
-     * does not log all of the collection each time.
+     * Whether the collection may stay packed without driving a request into its size limit. There are two reasons to
+     * unpack it early. Each separate row repeats the key, so a collection with a long key must be unpacked while its
+     * rows still fit into one request. And a transaction or script that writes one collection thousands of times must
+     * not log the whole collection each time.
      */
     private boolean mayStayPacked() {
         int maxBytes = keys.rows().maxBytes();
@@ -453,14 +488,14 @@ public final class Elements {
         return rowKey;
     }
 
-    /** The stored name of a row, as {@link PackedRows} takes it. */
+    /** The name of a row with the generation in front, which is the form that {@link PackedRows} uses. */
     private byte[] packedName(ByteString name) {
         byte[] stored = Arrays.copyOfRange(prefix, prefix.length - generation.size(), prefix.length + name.size());
         name.copyTo(stored, generation.size());
         return stored;
     }
 
-    /** The first key that is after all those with a prefix. */
+    /** The smallest key that sorts after all keys that begin with {@code prefix}. */
     static byte[] afterPrefix(byte[] prefix) {
         int length = prefix.length;
         while (prefix[length - 1] == (byte) 0xff) {

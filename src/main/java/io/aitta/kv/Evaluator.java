@@ -63,13 +63,16 @@ import java.util.function.ToIntFunction;
  * it already has, a move of a missing key, a transaction with only such operations and gets, and the removal of an
  * empty range or of no expired keys. A rejected operation changes nothing.
  *
- * <p>Writers pay for expiry: for each key or field that they give an expiry time, the following entries remove two expired
- * ones, if there are any, before they take further operations that write expiry times. So no write rate can make expired
- * keys pile up. Other operations share those entries, unless they are queued behind an operation that has to wait.
+ * <p>Writers pay for expiry: for each key or field that they give an expiry time, the following entries remove two
+ * expired keys or fields, if there are any, before they accept further operations that write expiry times. So no write
+ * rate can make expired keys pile up. Operations that write no expiry time can go into the same entries as the
+ * removals, unless they are queued behind an operation that has to wait.
  *
- * <p>A {@link Request} is evaluated up to some operation, and is never continued in another entry. So whatever is committed
- * of it is a prefix, and its sender can keep its writes in order. A request that was sent before the previous one had its
- * outcomes is evaluated only if nothing of the previous one has to be sent again.
+ * <p>A {@link Request} is a batch of operations from one <em>lane</em>: a node's queue of writes for this partition. A
+ * request is evaluated up to some operation, and is never continued in another entry. So the committed operations are
+ * always a prefix of the request, and the lane can keep its writes in order. If a lane sends a request before it has
+ * the outcomes of the previous request, the new request is evaluated only if no operation of the previous one has to be
+ * sent again.
  *
  * <p>An operation of that prefix may be <em>deferred</em> instead of waiting for the disk: see {@link Deferral}.
  *
@@ -78,26 +81,41 @@ import java.util.function.ToIntFunction;
  * result stays in a mailbox ({@link SessionTable}) until the waiter's lane has polled it.
  *
  * <p>Pending entries are charged to {@link HeapShare#UNCOMMITTED}, apart from what their operations have claimed as
- * {@link WorkMemory}. While that share is full, an entry must claim all but its first few kilobytes. It ends before the
- * operation that finds no memory. So the two shares limit the entries of any number of primaries, and small writes never wait.
+ * {@link WorkMemory}. While that share is full, an entry must claim all but its first few kilobytes. The entry ends
+ * before the first operation whose claim fails. So the two shares limit the entries of any number of primaries, and
+ * small writes never wait.
  *
  * <p>Not thread-safe. The store must not change during a call.
  */
 public final class Evaluator {
 
-    /** The maximum difference between the clocks of two primaries. */
+    /**
+     * The maximum tolerated difference between the clocks of two primaries. If the time in the log is further ahead of
+     * the wall clock than this, {@link LogClock} steps back to the wall clock.
+     */
     public static final long MAX_AHEAD_MILLIS = 10_000;
 
-    /** More than one, so that a backlog shrinks while clients write. */
+    /**
+     * How many expired keys must be removed for each expiry time that is written. More than one, so that a backlog of
+     * expired keys shrinks while clients write.
+     */
     private static final int REMOVALS_PER_WRITE = 2;
 
-    /** Removals are collected up to this number, because each search for expired keys visits all buckets. */
+    /**
+     * A removal of expired keys runs only when this many are owed, and then checks up to this many. Removals are
+     * batched because each search for expired keys visits all buckets.
+     */
     private static final int REMOVALS_AT_ONCE = 2_000;
 
-    /** Writers continue while the rows of a removal are being loaded, until they owe this many removals. */
+    /**
+     * While the rows of the expired keys are being loaded, writes of expiry times continue until {@link #owedRemovals}
+     * reaches this number. The removal then runs, even if it has to wait for the disk.
+     */
     private static final int MAX_OWED_REMOVALS = 10 * REMOVALS_AT_ONCE;
 
-    /** After this many loads in a row that did not help, a removal waits for the disk. */
+    /**
+     * If a removal of expired keys still misses rows after this many background loads in a row, it waits for the disk.
+     */
     private static final int MAX_REMOVAL_LOADS = 2;
 
     private static final Outcome DEFERRED =
@@ -108,8 +126,9 @@ public final class Evaluator {
             .build();
 
     /**
-     * Delivered instead of a result while the lane's mailbox or the node's memory is full: one large entry of a stream can serve thousands of
-     * readers. They register again, and get their results batch by batch.
+     * The outcome that a waiter gets instead of a result while its lane's mailbox or the node's memory is full. For
+     * example, one large stream entry can wake thousands of readers. The waiters register again, and get their results
+     * batch by batch.
      */
     private static final byte[] TRY_AGAIN = Outcome.newBuilder()
             .setWaiting(Waiting.getDefaultInstance())
@@ -121,14 +140,15 @@ public final class Evaluator {
 
     private static final int INDEX_BITS = 44;
 
-    /** A lane that has not polled for this long is gone. */
+    /** A lane that has not been heard from for this long is considered gone, and its waiters are forgotten. */
     private static final long LANE_TIMEOUT_MILLIS = 30_000;
 
     /**
      * A batch of one lane.
      *
-     * @param stamp a request with the same stamp gets the same outcomes, and one with a lower sequence number is rejected.
-     *     If it acknowledges some sequence numbers, but not the previous one, the request is conditional: see
+     * @param stamp the lane's write session and the sequence number of this batch. A retry with the same stamp gets the
+     *     same outcomes, and a sequence number that the lane has acknowledged is rejected. If the stamp acknowledges
+     *     some sequence numbers, but not that of the previous batch, the request is conditional: see
      *     {@link SessionTable#isInTurn}. Null if the request is never sent again
      * @param operations each a serialized {@code aitta.record.v1.Operation}; must not be modified afterwards
      * @param tags one for each operation, as {@link Deferral} explains. Empty if no operation may be deferred
@@ -143,11 +163,13 @@ public final class Evaluator {
      * The result of evaluating requests.
      *
      * @param entry the data of the log entry: see {@link EffectsCodec}
-     * @param responses for each request that was begun, a serialized {@code aitta.record.v1.Outcome}
-     *     for each of its first operations, at least one. The other operations did not fit, and have had no effect
-     * @param deliveries the outcomes of polls, by lane
+     * @param responses one list for each request that was begun, with a serialized {@code aitta.record.v1.Outcome} for
+     *     each evaluated operation. These are a non-empty prefix of the request. The remaining operations did not fit,
+     *     and have had no effect
+     * @param deliveries the serialized responses to the lanes' polls, by lane id
      * @param bugs unexpected exceptions from operations, for the caller to log. These operations were rejected
-     * @param isStarved whether the first request without a response found no {@link WorkMemory}, and should come later
+     * @param isStarved whether the first request without a response could not claim {@link WorkMemory}, so that the
+     *     caller should submit it again later
      * @param expiredKeys the number of expired keys that the entry removes
      */
     public record Result(
@@ -168,7 +190,7 @@ public final class Evaluator {
     private final SessionTable sessions;
     private final Waiters waiters = new Waiters();
 
-    /** The oldest entry first. */
+    /** The entries that this evaluator has produced and the store has not applied yet, the oldest first. */
     private final ArrayDeque<Pending> pending = new ArrayDeque<>();
 
     private final SlotRange slots;
@@ -176,15 +198,19 @@ public final class Evaluator {
     private long timestampMillis;
     private long revision;
 
-    /** The primary's wall clock at the last call. Unlike the time of the log, it advances even if the log is ahead. */
+    /**
+     * The primary's wall clock when it last evaluated or was polled, in Unix milliseconds. Unlike
+     * {@link #timestampMillis}, it keeps advancing while the time in the log is ahead of the wall clock.
+     */
     private long wallClockMillis;
 
     /** The primary's own node, whose lanes are never asked whether they are alive. */
     private String ownNode = "";
 
     /**
-     * Counts the entries. It begins at the log index, so it only grows from one primary to the next. Its highest bits are the
-     * recovery epoch of the term, because a forced recovery can shorten the log.
+     * The number of the newest entry. It orders waiters and published messages, and supplies the lane epochs of
+     * {@link Waiters}. It begins at the applied log index, so it only grows from one primary to the next. The bits
+     * above {@link #INDEX_BITS} hold the recovery epoch, because a forced recovery can shorten the log.
      */
     private long position;
 
@@ -195,13 +221,19 @@ public final class Evaluator {
 
     private Optional<String> growthRejection = Optional.empty();
 
-    /** How many expired keys must be removed for the expiry times that were written. */
+    /** How many expired keys or fields must still be removed to pay for the expiry times that have been written. */
     private long owedRemovals;
 
-    /** Whether an operation waits for the owed removals. It is not evaluated again before they are done. */
+    /**
+     * Whether an operation was postponed until the owed removals are done. Until then, entries contain no requests, so
+     * that the operation is not evaluated again and again.
+     */
     private boolean isWriterWaiting;
 
-    /** How often the rows of the next removal have been loaded, and whether the last of these loads has ended. */
+    /**
+     * How many background loads were started for the next removal of expired keys. {@link #isRemovalLoaded} tells
+     * whether the last load has finished.
+     */
     private int removalLoads;
 
     private BooleanSupplier isRemovalLoaded = () -> true;
@@ -213,7 +245,10 @@ public final class Evaluator {
     private ToIntFunction<Publication> subscribers = message -> 0;
     private RemovalHistory history = new RemovalHistory(Long.MAX_VALUE);
 
-    /** Null until the first entry, before which {@link #inRecoveryEpoch} may still raise the revision. */
+    /**
+     * This partition's part of {@link #history}. Null until the first entry, because it starts at the current revision,
+     * which {@link #inRecoveryEpoch} may raise before then.
+     */
     private RemovalHistory.OfPartition removals;
 
     private record Pending(RowBatch rows, long bytes, WorkMemory.Claim memory, List<SessionUpdate> sessions) {
@@ -223,7 +258,7 @@ public final class Evaluator {
     }
 
     /**
-     * Loads the partition's sessions.
+     * Loads the partition's write sessions from the store.
      *
      * @param store reads the newest rows of the store
      * @throws RowReader.Failure if the store cannot be read
@@ -245,12 +280,15 @@ public final class Evaluator {
         following = ApplyStates.followingOf(applied);
     }
 
-    /** As below, for one request without a stamp. */
+    /** Like {@link #evaluate(List, long, long, int)}, for a single request without a session stamp. */
     public Result evaluate(List<byte[]> operations, long nowMillis, long maxBytes) {
         return evaluate(List.of(new Request(null, operations)), nowMillis, maxBytes, Integer.MAX_VALUE);
     }
 
-    /** As below, with the wall clock in Unix microseconds, which Redis's TIME shows. */
+    /**
+     * Like {@link #evaluate(List, long, long, int)}, but with the wall clock in Unix microseconds, the precision of
+     * Redis's TIME.
+     */
     public Result evaluateAtMicros(List<Request> requests, long nowMicros, long maxBytes, int maxOperations) {
         clock.advanceToMicros(nowMicros);
         return evaluate(requests, LogClock.millisOf(nowMicros), maxBytes, maxOperations);
@@ -259,7 +297,7 @@ public final class Evaluator {
     /**
      * Evaluates as many operations as fit into one log entry, which then becomes pending.
      *
-     * @param nowMillis the primary's wall clock
+     * @param nowMillis the primary's wall clock, in Unix milliseconds
      * @param maxBytes the target entry size. Only a single large operation, and a waiter that it serves, can exceed it
      *     significantly
      * @throws RowReader.Failure if the store cannot be read. The evaluator must then be discarded
@@ -286,7 +324,8 @@ public final class Evaluator {
         if (batch.admitsExpiryTimes || batch.hasRemoved && !isWriterWaiting) {
             for (var request : requests) {
                 if (!batch.add(request)) {
-                    // An operation that does not fit beside a removal would otherwise run again with each of them.
+                    // The first operation did not fit into the entry beside the removal. Postpone it until all owed
+                    // removals are done, or it would be evaluated in vain with each of them.
                     isWriterWaiting |= !batch.admitsExpiryTimes && !batch.hasOutcomes();
                     break;
                 }
@@ -314,7 +353,10 @@ public final class Evaluator {
         waiters.removeIf(lane -> nowMillis - lane.heardMillis > LANE_TIMEOUT_MILLIS);
     }
 
-    /** Takes a lane's poll. Its outcome is in the {@link Result#deliveries} of the first entry that has news for the lane. */
+    /**
+     * Registers a lane's long poll for the results of its waiters. The response is in the {@link Result#deliveries} of
+     * the first entry that has news for the lane: a result, a liveness check, or a changed lane epoch.
+     */
     public void poll(Wait poll, long nowMillis) {
         advanceTime(nowMillis);
         waiters.heardFrom(poll, position + 1, wallClockMillis).polledEpoch = poll.getEpoch();
@@ -340,14 +382,17 @@ public final class Evaluator {
         waiters.removeIf(lane -> lane.node.equals(node));
     }
 
-    /** Whether a lane was asked for a sign of life, and has not answered. The caller must then call {@link #countSilence}. */
+    /**
+     * Whether some lane has not yet responded to a liveness check (see {@link Waiters}). While this is true, the caller
+     * must call {@link #countSilence} periodically.
+     */
     public boolean hasAskedLane() {
         return waiters.hasAskedLane();
     }
 
     /**
-     * Reports the passing of time, and forgets the asked lanes that have been silent for too long. The caller must then
-     * check {@link #hasNews}, because other waiters may get their elements.
+     * Reports the passing of time, and forgets the lanes whose liveness check has timed out. The caller must then check
+     * {@link #hasNews}, because other waiters may now get the elements that were held for those lanes.
      *
      * @param millis the period of the caller's timer, not the time that has really passed: a lane is not to blame if the
      *     primary itself was paused
@@ -361,7 +406,7 @@ public final class Evaluator {
         return !lane.node.equals(ownNode) && Math.abs(wallClockMillis - lane.heardMillis) > Waiters.FRESH_MILLIS;
     }
 
-    /** Whether a lane has polled or registered a waiter lately. */
+    /** Whether a lane has polled or registered a waiter, and has not been forgotten since. */
     public boolean hasLane(ByteString id) {
         return Iterables.any(waiters.lanes(), lane -> lane.id.equals(id));
     }
@@ -374,8 +419,9 @@ public final class Evaluator {
     }
 
     /**
-     * Must be called before the first entry, if the partition has had forced recoveries. Revisions then continue above
-     * those of any lost write, so that no version or fencing token is issued twice.
+     * Must be called before the first entry, if the partition has had forced recoveries, which the recovery epoch
+     * counts. Revisions then continue above the revision of any write that a recovery has lost, so that no version or
+     * fencing token is issued twice.
      */
     public Evaluator inRecoveryEpoch(long recoveryEpoch) {
         position += recoveryEpoch << INDEX_BITS;
@@ -393,37 +439,54 @@ public final class Evaluator {
         return revision >>> INDEX_BITS;
     }
 
-    /** Must be called before the first entry. Without it, the evaluator has a history of its own. */
+    /**
+     * Records removed keys in the node's shared history. Must be called before the first entry. By default, the
+     * evaluator has a private history.
+     */
     public Evaluator recordingRemovalsIn(RemovalHistory shared) {
         history = shared;
         return this;
     }
 
-    /** Limits the large entries of this partition and others together. The caller must then {@link #close} this. */
+    /**
+     * Makes large operations claim their memory from a limit that all partitions of the node share. The caller must
+     * then {@link #close} this evaluator, to release the claims.
+     */
     public Evaluator sharing(WorkMemory shared) {
         memory = shared;
         return this;
     }
 
-    /** @param version as this node knows it. It decides only about the removal of expired keys, which no request asks for */
+    /**
+     * @param version supplies the cluster version that this node knows. It affects only the removal of expired keys
+     *     (see {@link Follower#LEGACY_KEY}), because requests carry their own cluster version
+     */
     public Evaluator atClusterVersion(IntSupplier version) {
         clusterVersion = version;
         return this;
     }
 
-    /** @param announces whether the table publishes the keyspace event {@code expired} now; asked for each entry */
+    /**
+     * @param announces whether the table currently publishes the keyspace event {@code expired}; called for each entry
+     */
     public Evaluator announcingExpired(BooleanSupplier announces) {
         announcesExpired = announces;
         return this;
     }
 
-    /** Without this, every operation waits for its rows. */
+    /**
+     * Allows operations to be deferred when their rows are not in memory. By default, every operation waits for the
+     * disk.
+     */
     public Evaluator deferring(Deferral coldOperations) {
         deferral = coldOperations;
         return this;
     }
 
-    /** Charges the pending entries, waiters and sessions to a node's budget. The caller must then {@link #close} this. */
+    /**
+     * Charges the pending entries, waiters and sessions to a node's budget. The caller must then {@link #close} this
+     * evaluator.
+     */
     public Evaluator chargedTo(HeapBudget heap) {
         waiters.chargeTo(heap.pool(HeapShare.WAITERS));
         sessions.chargeTo(heap.pool(HeapShare.SESSIONS));
@@ -431,13 +494,18 @@ public final class Evaluator {
         return this;
     }
 
-    /** @param essential whether entries of the usual size pass even if the node's share for them is full */
+    /**
+     * @param essential whether this partition is exempt from the stricter memory limit that applies to entries while
+     *     {@link HeapShare#UNCOMMITTED} is full
+     */
     public Evaluator essential(boolean essential) {
         isEssential = essential;
         return this;
     }
 
-    /** Frees the memory of the sessions if none was used since the last call. They are loaded again when needed. */
+    /**
+     * Unloads the write sessions from the heap if none was used since the last call. They are loaded again when needed.
+     */
     public void evictIdleSessions() {
         sessions.unloadIfIdle(pendingSessionUpdates());
     }
@@ -446,7 +514,7 @@ public final class Evaluator {
         return Iterables.concat(Iterables.transform(pending, Pending::sessions));
     }
 
-    /** @param counter gives the result of PUBLISH; without one it is 0 */
+    /** @param counter counts the subscribers of a message, which is the reply of PUBLISH. By default the reply is 0 */
     public Evaluator countingSubscribers(ToIntFunction<Publication> counter) {
         subscribers = counter;
         return this;
@@ -460,7 +528,11 @@ public final class Evaluator {
         sessions.close();
     }
 
-    /** Says why operations must not add data; empty if they may. */
+    /**
+     * Makes the following entries reject operations that add data, or accept them again.
+     *
+     * @param reason the message of the {@code DISK_FULL} rejection; empty to accept such operations
+     */
     public void rejectGrowth(Optional<String> reason) {
         growthRejection = reason;
     }
@@ -505,14 +577,20 @@ public final class Evaluator {
         private int operations;
         private boolean hasServedWaiter;
 
-        /** The size of the outcomes, which wait in memory until the commit, and of the session records. */
+        /**
+         * The size of this entry's outcomes, which stay in memory until the commit, plus the overhead of its session
+         * records.
+         */
         private long outcomeBytes;
 
         private boolean hasRemoved;
         private boolean admitsExpiryTimes;
         private boolean isStarved;
 
-        /** Whether the outcome of the last operation is in its own session. */
+        /**
+         * Whether the last operation had a session stamp of its own, under which its outcome was remembered. The lane's
+         * session then stores an empty placeholder instead of a second copy.
+         */
         private boolean isInOwnSession;
 
         Batch(long maxBytes, int maxOperations) {
@@ -561,7 +639,10 @@ public final class Evaluator {
             return operations > 0 || hasServedWaiter;
         }
 
-        /** Returns false if the entry is full. */
+        /**
+         * Evaluates as many operations of a request as fit. Returns false if some did not fit, so that the entry must
+         * end.
+         */
         boolean add(Request request) {
             var stamp = request.stamp();
             var known = stamp == null ? Optional.<byte[]>empty() : sessions.respond(stamp, 0, timestampMillis);
@@ -576,7 +657,8 @@ public final class Evaluator {
             var deferredConnections = new HashSet<Integer>();
             for (byte[] operation : request.operations()) {
                 int tag = request.tags().isEmpty() ? 0 : request.tags().get(outcomes.size());
-                // An operation must not take the element of a waiter that did not fit.
+                // End the entry if it is full, or if a waiter is ready but did not fit: a later operation must not take
+                // that waiter's element.
                 byte[] outcome = hasOutcomes() && isFull() || !isEmpty() && waiters.next() != null
                         ? null
                         : addInOrder(operation, tag, deferredConnections);
@@ -606,7 +688,10 @@ public final class Evaluator {
             return outcomes.size() == request.operations().size();
         }
 
-        /** Must cover every outcome after which a lane returns the operation to its queue. */
+        /**
+         * Whether the lane will send the operation with this outcome again. This must be true for every outcome after
+         * which a lane returns the operation to its queue.
+         */
         private boolean mustBeSentAgain(byte[] outcome) {
             var kind = Operations.kindOf(outcome);
             return kind == Outcome.KindCase.DEFERRED
@@ -617,7 +702,10 @@ public final class Evaluator {
                                     == ErrorReason.WRONG_PARTITION;
         }
 
-        /** An operation does not overtake a deferred one of its connection. */
+        /**
+         * Evaluates an operation, or defers it if an earlier operation of the same connection was deferred, so that it
+         * does not overtake that operation. Returns null if the operation has to wait for another entry.
+         */
         private byte[] addInOrder(byte[] operation, int tag, Set<Integer> deferredConnections) {
             isInOwnSession = false;
             if (!deferredConnections.isEmpty() && deferredConnections.contains(Deferral.connectionOf(tag))) {
@@ -651,7 +739,11 @@ public final class Evaluator {
             return outcomes;
         }
 
-        /** The operation was applied, so it must not appear rejected if its session has expired since. */
+        /**
+         * For a retried batch, looks up the outcome that an operation has in its own write session. The operation was
+         * applied, so if that session has expired since, the result is {@code OUTCOME_UNKNOWN} and not an error that
+         * implies no effect.
+         */
         private byte[] fromOwnSession(byte[] encoded) {
             return OperationType.decode(encoded)
                     .flatMap(operation ->
@@ -670,7 +762,8 @@ public final class Evaluator {
                 String message = "the operation does not decode, or lacks its kind, a key or a condition's kind";
                 return admit(Rejected.outcome(ErrorReason.MALFORMED_OPERATION, message));
             }
-            // Before the session, whose outcome may be that of an attempt with fewer slots.
+            // Check the slots before looking up the session: the remembered outcome may come from an attempt that
+            // covered fewer slots.
             if (operation.hasSlots() && !operation.getSlots().equals(SlotRanges.encode(slots))) {
                 return admit(wrongPartition());
             }
@@ -728,7 +821,10 @@ public final class Evaluator {
             return encoded;
         }
 
-        /** Registers a waiter, which may be known already, or cancels it. */
+        /**
+         * Runs a blocking command and registers it as a waiter if it finds nothing, or cancels a waiter. Registering
+         * the same waiter again has no effect. Returns null if the operation has to wait for another entry.
+         */
         private byte[] addWait(Operation operation, Wait wait, boolean mayDefer) {
             var lane = waiters.heardFrom(wait, position, wallClockMillis);
             long since = wait.getSince() == 0 ? position : wait.getSince();
@@ -748,7 +844,8 @@ public final class Evaluator {
                 }
                 return admit(Outcome.newBuilder().setCanceled(true).build());
             }
-            // This operation may be the sign of life for which the elements of older waiters were held.
+            // This operation shows that its lane is alive, which may release elements that were held for older waiters.
+            // Serve those waiters first.
             serveWaiters();
             if (waiters.next() != null) {
                 // The entry is full.
@@ -762,7 +859,8 @@ public final class Evaluator {
             if (outcome.hasRejected() || outcome.hasDeferred()) {
                 return admit(outcome);
             }
-            // A command with invalid arguments has neither written nor replied nil.
+            // Only a command that has replied nil or has written is known to have valid arguments, which blocking()
+            // parses.
             var blocking = foundNothing(outcome) || keys.hasWritten()
                     ? DataCommands.blocking(operation.getRedis().getCommands(0))
                     : Optional.<Blocking>empty();
@@ -777,7 +875,7 @@ public final class Evaluator {
                         ErrorReason.OVERLOADED,
                         "blocked commands have used up their share of the primary's heap; block on fewer keys"));
             }
-            // XREADGROUP has created its consumer.
+            // Keep the writes although the command blocks: XREADGROUP may have created its consumer.
             byte[] encoded = keep(admit(waiting));
             if (encoded != null) {
                 waiters.add(lane, wait.getWaiter(), operation, blocking.get(), since);
@@ -789,7 +887,10 @@ public final class Evaluator {
             return outcome.hasRedis() && Blocking.isNil(outcome.getRedis());
         }
 
-        /** An entry serves one waiter beyond its target size. Those that do not fit are served first in the next one. */
+        /**
+         * Serves the waiters whose elements are available. An entry serves at least one waiter even if it has reached
+         * its target size. Waiters that do not fit are served at the start of the next entry.
+         */
         void serveWaiters() {
             waiters.resumeQueues();
             for (Waiters.Waiter waiter; (waiter = waiters.next()) != null && !(hasServedWaiter && isFull()); ) {
@@ -821,7 +922,7 @@ public final class Evaluator {
             }
         }
 
-        /** Whether the element could expire while its waiter's lane is asked. */
+        /** Whether the key of the popped element could expire during a liveness check of the waiter's lane. */
         private boolean expiresSoon(Outcome outcome) {
             return Expiry.hasPassed(outcome.getSourceExpiresAtMillis(), timestampMillis + Waiters.ASK_TIMEOUT_MILLIS);
         }
@@ -837,7 +938,7 @@ public final class Evaluator {
         /**
          * Runs an operation. Unless it is rejected or deferred, the caller must {@link #keep} its writes or roll them back.
          *
-         * @return null if the node has no memory for it now
+         * @return null if the node has no {@link WorkMemory} for the operation now
          */
         private Outcome execute(Operation operation, boolean mayDefer) {
             keys.packAt(Operations.table(operation).getClusterVersion());
@@ -846,7 +947,7 @@ public final class Evaluator {
             if (outcome == null || outcome.hasRejected() || outcome.hasDeferred()) {
                 keys.rollBack();
                 if (isEmpty()) {
-                    // At once, or two large operations could starve each other.
+                    // Release the memory now, or two large operations could each hold what the other needs.
                     claim.close();
                 }
             }
@@ -869,7 +970,8 @@ public final class Evaluator {
                 var outcome = Outcome.newBuilder();
                 OperationType.of(operation).action().run(operation, keys, outcome);
                 if (operation.hasWait() && !keys.ownChanges().isEmpty()) {
-                    // The source is changed last. If the pop has deleted it, its expiry time is the stale one.
+                    // The last change is that of the source key. If the pop has deleted the key, the change has the
+                    // key's expiry time only as the time of the stale expiry index entry.
                     var source = Iterables.getLast(keys.ownChanges());
                     outcome.setSourceExpiresAtMillis(
                             Math.max(source.getExpiresAtMillis(), source.getStaleExpiryMillis()));
@@ -917,10 +1019,14 @@ public final class Evaluator {
             return admit(outcome.toByteArray(), 0);
         }
 
-        /** Counts an outcome and returns it; null if it makes the entry too large. The first one of an entry always fits. */
+        /**
+         * Adds an outcome's size to the entry and returns the outcome; null if the entry would become too large. The
+         * operation of an otherwise empty entry always fits.
+         */
         private byte[] admit(byte[] outcome, int overheadBytes) {
             long bytes = outcomeBytes + outcome.length + overheadBytes;
-            // A slow script would be past its deadline before it could run again, so it may make the entry large.
+            // A slow script may exceed the target size, because its request would time out if it had to run again in
+            // the next entry.
             long limit = rows.isOperationSlow() ? Math.max(maxBytes, 2L * rows.maxBytes()) : maxBytes;
             if (!isEmpty() && rows.logBytes() + bytes > limit) {
                 return null;
@@ -937,7 +1043,7 @@ public final class Evaluator {
                     var deliveries = Deliveries.newBuilder().setEpoch(lane.epoch);
                     long bytes = 0;
                     for (var next = undelivered(lane).iterator(); next.hasNext() && bytes < SizeLimits.BATCH; ) {
-                        var delivery = sessions.whole(lane.id, next.next());
+                        var delivery = sessions.withBytes(lane.id, next.next());
                         deliveries.addOutcomes(delivery);
                         bytes += delivery.getSerializedSize();
                     }

@@ -6,11 +6,11 @@ import io.aitta.proto.record.v1.ChangeOrBuilder;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
 
-/** When a key, or a part of it, expires. Times are in Unix milliseconds, and 0 means never. */
+/** Decides when a key, or a field of a hash, expires. Times are in Unix milliseconds, and 0 means never. */
 public final class Expiry {
     private Expiry() {}
 
-    /** Whether a key reads as missing: its own time has passed, or it is a hash and the times of all its fields have. */
+    /** Whether a key reads as missing: its expiry time has passed, or it is a hash and all its fields have expired. */
     public static boolean isExpired(StoredValue row, long nowMillis) {
         var hash = Summary.of(row.getType(), row.getValue());
         return hasPassed(row.getExpiresAtMillis(), nowMillis)
@@ -21,7 +21,10 @@ public final class Expiry {
         return millis != 0 && millis <= nowMillis;
     }
 
-    /** The time of a key's entry in the expiry index: the earlier of its own time and that of its first field. */
+    /**
+     * The time of a key's entry in the expiry index: the key's expiry time or, for a hash, the earliest expiry time of
+     * a field, whichever comes first. 0 if nothing expires.
+     */
     public static long dueMillis(StoredValue row) {
         return dueMillis(row.getExpiresAtMillis(), row.getType(), row.getValue());
     }

@@ -13,14 +13,18 @@ import java.util.function.BiPredicate;
 import java.util.function.ToDoubleBiFunction;
 
 /**
- * A few ranges of names that contain all rows of the index of a sorted set or a hash. An LSM tree steps over tombstones one by one
- * until they are compacted, and a queue leaves a trail of them: before its head, and with priorities or a stuck job also
- * between its members. Iteration seeks from extent to extent, and so never enters these trails.
+ * A few ranges of row names (<em>extents</em>) that together contain all rows of an index: a sorted set's index by
+ * score, or a hash's index by expiry time. An LSM tree steps over tombstones one by one until they are compacted, and a
+ * queue leaves a trail of them: before its head, and with priorities or a stuck job also between its members. Iteration
+ * seeks from extent to extent, and so never enters these trails.
  */
 final class Extents {
     private static final int MAX_EXTENTS = 4;
 
-    /** Bounds are truncated names, because each change of the collection logs all of them. */
+    /**
+     * The bounds of an extent are row names truncated to this length, because each change of the collection logs all
+     * bounds.
+     */
     private static final int BOUND_BYTES = 40;
 
     /** Both bounds are inclusive. */
@@ -41,8 +45,9 @@ final class Extents {
     private final Set<ByteString> removed = new HashSet<>();
 
     /**
-     * @param encoded what {@link #shrink} has returned; empty for a new index
-     * @param distance between two bounds, the lower one first. The widest gaps between extents are kept
+     * @param encoded the result of an earlier {@link #shrink}; empty for a new index
+     * @param distance measures the gap between a lower and a higher bound. When there are too many extents, the two
+     *     with the narrowest gap are merged
      */
     Extents(Elements rows, ByteString encoded, ToDoubleBiFunction<ByteString, ByteString> distance) {
         this.rows = rows;
@@ -103,7 +108,10 @@ final class Extents {
         names.forEach(name -> removed.add(bound(name)));
     }
 
-    /** Shrinks the extents whose first or last row was removed, and encodes all for the metadata. */
+    /**
+     * Shrinks the extents whose first or last row was removed, and returns the encoding of all extents for the
+     * collection's metadata.
+     */
     ByteString shrink() {
         var before = List.copyOf(extents);
         extents.clear();
@@ -121,7 +129,10 @@ final class Extents {
         return ByteString.copyFrom(stored.flip());
     }
 
-    /** After {@link #shrink}, the beginning of the first name. There must be one. */
+    /**
+     * The first name of the index, truncated to {@link #BOUND_BYTES}. Valid only after {@link #shrink}, and the index
+     * must not be empty.
+     */
     ByteString lowest() {
         return extents.get(0).low();
     }
@@ -131,7 +142,7 @@ final class Extents {
         return extents.get(extents.size() - 1).high();
     }
 
-    /** Empty if the extent has no rows any more. */
+    /** The low or high bound of an extent after this command's removals; empty if the extent has no rows left. */
     private Optional<ByteString> edge(Extent extent, boolean isHigh) {
         var bound = isHigh ? extent.high() : extent.low();
         return removed.contains(bound)

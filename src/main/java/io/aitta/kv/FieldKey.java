@@ -5,11 +5,11 @@ import com.google.protobuf.UnsafeByteOperations;
 import java.nio.ByteBuffer;
 
 /**
- * A row of a collection. Its row key consists of the key, with a byte 255 after each zero byte, then two zero bytes,
- * then the row's name. So rows are sorted by key and then by name, and all rows of a key have a prefix that no other
- * key's rows have.
+ * Identifies a row of a collection. The row key consists of the collection's key, with a byte 255 after each zero byte,
+ * then two zero bytes, then the row's name. So rows are sorted by key and then by name, and all rows of a key have a
+ * prefix that no other key's rows have.
  *
- * @param key not empty
+ * @param key the collection's key; not empty
  */
 public record FieldKey(ByteString key, ByteString name) {
     private static final byte ESCAPED = (byte) 255;

@@ -17,14 +17,18 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
- * One write of the gRPC API: its keys, whether it adds data, its check, and its function. {@link KeyWrites#ALL} lists
- * them. The request travels to the primary in the field of {@link Operation} that has its type, and the response returns
- * in the field of {@link Outcome} with the same name. Immutable.
+ * Describes one write method of the gRPC API: how to find a request's keys, whether it adds data, how it is validated,
+ * and the function that runs it. {@link KeyWrites#ALL} lists all such methods. The request travels to the primary in
+ * the field of {@link Operation} that has its type, and the response returns in the field of {@link Outcome} with the
+ * same name. Immutable.
  *
  * @param <Q> the request, which has the fields {@code header} and {@code table}
  */
 public final class GrpcWrite<Q extends Message> {
-    /** The limits of the node that receives a request. Each method throws an error that names the field. */
+    /**
+     * Validates the parts of a request against the limits of the node that receives it. If a part is invalid, the
+     * method throws an error that names the request's {@code field}.
+     */
     public interface Checks {
         void key(ByteString key, String field);
 
@@ -37,7 +41,7 @@ public final class GrpcWrite<Q extends Message> {
         /** @param parts the number of compares and operations */
         void transactionSize(long parts);
 
-        /** @param field the one that needs the feature; for a whole method, its name */
+        /** @param field the request field that needs the feature, or the method's name if the whole method needs it */
         void feature(Feature feature, String field);
 
         void reject(ErrorReason reason, String field, String message);
@@ -55,7 +59,10 @@ public final class GrpcWrite<Q extends Message> {
     private final BiConsumer<Q, Checks> check;
     private final Action<Q> action;
 
-    /** Null if a FAST write gets an empty response. */
+    /**
+     * Builds the response of a FAST write, which is sent without waiting for the outcome. Null if that response is
+     * empty.
+     */
     private final Function<Q, Message> fastResponse;
 
     private final FieldDescriptor inOperation;
@@ -65,9 +72,9 @@ public final class GrpcWrite<Q extends Message> {
     private final FieldDescriptor responseHeader;
 
     /**
-     * @param keys all that the request may use. They choose the partition
+     * @param keys returns all keys that a request may use, which determine its partition
      * @param adds whether the request can make the data larger, so that a full disk rejects it
-     * @param check runs on the node that receives the request, and not again on the primary
+     * @param check validates a request. It runs on the node that receives the request, and not again on the primary
      */
     GrpcWrite(
             Q prototype,
@@ -102,7 +109,10 @@ public final class GrpcWrite<Q extends Message> {
         responseHeader = inOutcome.getMessageType().findFieldByName("header");
     }
 
-    /** A write of the one key in the request's field {@code key}. {@code check} is for the other fields. */
+    /**
+     * Describes a write to the single key in the request's field {@code key}. The key is validated here, so
+     * {@code check} validates only the other fields.
+     */
     static <Q extends Message> GrpcWrite<Q> ofKey(
             Q prototype, Access access, BiConsumer<Q, Checks> check, Action<Q> action) {
         var field = prototype.getDescriptorForType().findFieldByName("key");
@@ -118,12 +128,16 @@ public final class GrpcWrite<Q extends Message> {
                 action);
     }
 
-    /** @param response what is known before the write has run, which is all that a FAST write learns */
+    /**
+     * Returns a copy that responds to FAST writes with {@code response}.
+     *
+     * @param response builds the response from the request alone, because a FAST write does not wait for its outcome
+     */
     GrpcWrite<Q> ifFast(Function<Q, Message> response) {
         return new GrpcWrite<>(prototype, keys, adds, check, action, response);
     }
 
-    /** The write that a request belongs to, which must be registered. */
+    /** The descriptor for the type of a request. The type must be listed in {@link KeyWrites#ALL}. */
     @SuppressWarnings("unchecked")
     public static <Q extends Message> GrpcWrite<Q> of(Q request) {
         for (var write : KeyWrites.ALL) {

@@ -25,9 +25,9 @@ import java.util.random.RandomGenerator;
  *   255 2 time name       empty: the index by time, within {@link Extents}
  * </pre>
  *
- * An expired field reads as missing until {@link #removeExpired} removes it. The metadata is empty unless a field has an
- * expiry time. Then it begins with a {@link Summary}, so reads look up no times before the first one has passed, and
- * {@link Expiry} needs only the header.
+ * An expired field reads as missing until {@link #removeExpired} removes it. The metadata is empty unless a field has
+ * an expiry time. Then it begins with a {@link Summary}, so reads need not look up expiry times until the earliest time
+ * has passed, and {@link Expiry} needs only the header.
  */
 public final class HashValue {
     /** The keyspace event of fields that have expired. */
@@ -39,12 +39,18 @@ public final class HashValue {
     private static final ByteString INDEX = ByteString.copyFrom(new byte[] {RESERVED, 2});
     private static final ByteString END = ByteString.copyFrom(new byte[] {RESERVED, 3});
 
-    /** How many fields have an expiry time, and the earliest and the latest of these times. All 0 if none has. */
+    /**
+     * How many fields have an expiry time, and the earliest and the latest of these times. Times are in Unix
+     * milliseconds. All three are 0 if no field has an expiry time.
+     */
     record Summary(long expiring, long firstMillis, long lastMillis) {
         private static final Summary NONE = new Summary(0, 0, 0);
         private static final int BYTES = 3 * Long.BYTES;
 
-        /** Accepts the header of any type. */
+        /**
+         * Decodes the summary from the metadata of a key. Any type is accepted: for a type other than hash, all values
+         * are 0.
+         */
         static Summary of(ValueType type, ByteString metadata) {
             return type != VALUE_TYPE_HASH || metadata.isEmpty()
                     ? NONE
@@ -55,7 +61,7 @@ public final class HashValue {
             return bytes(expiring).concat(bytes(firstMillis)).concat(bytes(lastMillis));
         }
 
-        /** The number of fields in so many rows, expired or not. */
+        /** The number of fields, including expired ones, in a hash that has {@code rows} rows. */
         long fields(long rows) {
             return rows - 2 * expiring;
         }
@@ -79,7 +85,8 @@ public final class HashValue {
     }
 
     /**
-     * Opens a hash to write the named fields. Those of them that have expired are removed first, with their event.
+     * Opens a hash to write the named fields. If any of these fields have expired, they are first removed in a change
+     * of their own, with the event {@code hexpired}.
      *
      * @see Elements#open
      */
@@ -119,7 +126,10 @@ public final class HashValue {
 
     // ---- reading ------------------------------------------------------------------------------------------------
 
-    /** The number of fields. It may have to count those that have expired and are not removed yet. */
+    /**
+     * The number of fields that have not expired. This may have to iterate over the expired fields that are not removed
+     * yet.
+     */
     public long size() {
         long fields = rows.size() - 2 * expiring;
         if (stored.lastMillis() <= nowMillis) {
@@ -134,7 +144,10 @@ public final class HashValue {
         return isExpired(name) ? Optional.empty() : rows.get(valueRow(name));
     }
 
-    /** In Unix milliseconds, and possibly in the past; 0 if the field is missing or never expires. */
+    /**
+     * The expiry time of a field in Unix milliseconds, possibly in the past; 0 if the field is missing or never
+     * expires.
+     */
     public long expiresAt(ByteString name) {
         return expiring == 0
                 ? 0
@@ -180,7 +193,10 @@ public final class HashValue {
         index.visit(INDEX, indexRow(nowMillis + 1, ByteString.EMPTY), false, (row, none) -> visitor.test(nameIn(row)));
     }
 
-    /** The stored names of all rows that hold expiry times. They follow the other rows. */
+    /**
+     * The stored names of all rows that hold expiry times, including the index by time. These rows sort after the value
+     * rows.
+     */
     List<ByteString> expiryRows() {
         var names = new ArrayList<ByteString>();
         index.visit(INDEX, END, false, (row, none) -> names.add(row) && names.add(TIMES.concat(nameIn(row))));
@@ -190,8 +206,8 @@ public final class HashValue {
     // ---- writing ------------------------------------------------------------------------------------------------
 
     /**
-     * Writes a field, which keeps its expiry time, and returns whether it is new. The change repeats that time, because
-     * {@link RedisEdits} must set it again after HSET.
+     * Writes a field, which keeps its expiry time, and returns whether it is new. The logged change repeats the expiry
+     * time, because HSET clears it in Redis, so {@link RedisEdits} must set it again.
      */
     public boolean put(ByteString name, ByteString value) {
         long millis = expiresAt(name);
@@ -234,7 +250,8 @@ public final class HashValue {
     /**
      * Removes expired fields, the earliest first, and saves the hash.
      *
-     * @return how many: at most {@code limit}, and fewer if their rows are large, but one if there is any
+     * @return the number of removed fields: at most {@code limit}, and fewer if their rows are large, but at least one
+     *     if any field has expired
      */
     int removeExpired(int limit, int keyBytes) {
         var names = new ArrayList<ByteString>();
@@ -274,7 +291,10 @@ public final class HashValue {
                 : Optional.empty();
     }
 
-    /** The row that would hold the expiry time of the value in a stored row; empty for other rows. */
+    /**
+     * Given the name of a field's value row, returns the name of the row for that field's expiry time, which need not
+     * exist. Empty if {@code row} is not a value row.
+     */
     public static Optional<ByteString> timeRowOf(ByteString row) {
         return fieldOf(row).map(TIMES::concat);
     }
@@ -284,7 +304,10 @@ public final class HashValue {
         return row.startsWith(TIMES) ? Optional.of(row.substring(TIMES.size())) : Optional.empty();
     }
 
-    /** Whether a stored row has the expiry time of a field. These rows are in the same order as those of the values. */
+    /**
+     * Whether a stored row holds the expiry time of a field. Time rows sort in the same order as the value rows of
+     * their fields.
+     */
     public static boolean isTimeRow(ByteString row) {
         return row.startsWith(TIMES);
     }

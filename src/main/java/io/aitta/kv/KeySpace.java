@@ -36,10 +36,13 @@ public final class KeySpace {
     /** The event name of a change that causes no Redis keyspace notification. */
     public static final String SILENT = "-";
 
-    /** The maximum size of the names that the deletion of a collection lists. See {@link Elements#FEW_ROWS}. */
+    /**
+     * The deletion of a collection lists its rows only if their names total at most this many bytes. Otherwise it uses
+     * a range tombstone. See {@link Elements#FEW_ROWS}.
+     */
     private static final int LISTED_NAME_BYTES = 8 << 10;
 
-    /** Null in a single-value view. */
+    /** The partition's rows; null in a single-value view ({@link #ofValue}). */
     private final MeteredRows rows;
 
     private final SlotRange slots;
@@ -47,16 +50,20 @@ public final class KeySpace {
     private final List<Publication> published = new ArrayList<>(0);
     private final Lookups lookups = new Lookups();
 
-    /** What the current operation has removed. */
+    /**
+     * The keys and buckets that the current operation has removed. {@link #commit} adds them to the {@link #history}.
+     */
     private final List<Removal> removals = new ArrayList<>(0);
 
-    /** The highest version that the current operation may have removed with all keys; 0 if it has not done that. */
+    /**
+     * If the current operation has deleted all keys, the highest version that one of them may have had; otherwise 0.
+     */
     private long flushedVersion;
 
-    /** Null unless this is a primary's view. */
+    /** The partition's clock; null unless {@link #onPrimary} was called. */
     private LogClock clock;
 
-    /** Null unless this is a primary's view. */
+    /** The recent removals of keys, for WATCH; null unless {@link #onPrimary} was called. */
     private RemovalHistory.OfPartition history;
 
     private long timestampMillis;
@@ -71,7 +78,10 @@ public final class KeySpace {
     /** Whether the current operation has left out optional work, because its rows are not in memory. */
     private boolean hasYielded;
 
-    /** The state of {@link Follower} before the first of the {@link #changes}. */
+    /**
+     * The partition's {@link Follower} state before the first of the {@link #changes}; empty if it did not follow
+     * Redis.
+     */
     private Optional<Following> followingAtStart = Optional.empty();
 
     private boolean obeysLegacyKey;
@@ -86,14 +96,17 @@ public final class KeySpace {
     private long seed;
     private SplittableRandom random;
 
-    /** The key that was read last and its row, since operations look at a key several times; null after a write. */
+    /**
+     * The key that was read last, whose row is in {@link #cachedRow}; null after a write. Operations often read one key
+     * several times.
+     */
     private ByteString cachedKey;
 
     private Optional<StoredValue> cachedRow;
 
     /**
-     * @param mayHoldCollections false only if there is none, and no chunked string. A set then need not read the value
-     *     that it replaces
+     * @param mayHoldCollections false only if the partition has no collection and no chunked string. Setting a key then
+     *     need not read the old value, because it has no further rows to delete
      */
     KeySpace(MeteredRows rows, SlotRange slots, long timestampMillis, long revision, boolean mayHoldCollections) {
         this.rows = rows;
@@ -104,9 +117,10 @@ public final class KeySpace {
     }
 
     /**
-     * A view for a read on any replica, which only the time limit bounds. Writing to it is a bug.
+     * A view for a read on any replica, without a limit on the bytes that it reads; the time limit still applies.
+     * Writing to the view is a bug.
      *
-     * @param revision the rows include all writes up to this one, and perhaps later ones
+     * @param revision the rows include all writes up to this revision, and perhaps later ones
      */
     static KeySpace readOnly(
             RowReader rows,
@@ -160,13 +174,16 @@ public final class KeySpace {
             // A forced recovery may have undone a write that the client has seen.
             return true;
         }
-        // If the key was missing and is missing, a value in between has either expired in its row, or was removed.
+        // The key was missing at WATCH and is missing now. If it had a value in between, that value has either expired
+        // and is still in the key's row, or was removed and is in the history.
         return watched.getVersion() == 0
                 && (row(key).map(StoredValue::getVersion).orElse(0L) > watched.getRevision()
                         || history.mayHaveRemoved(key, watched.getRevision()));
     }
 
-    /** Like {@link #get(ByteString)}, for an operation on one type. */
+    /**
+     * Like {@link #get(ByteString)}, but rejects the operation with {@code WRONG_TYPE} if the key holds another type.
+     */
     public Optional<StoredValue> get(ByteString key, ValueType type) throws Rejected {
         var current = get(key);
         var actual = current.map(ValueTypes::of).orElse(type);
@@ -193,7 +210,10 @@ public final class KeySpace {
         return rows;
     }
 
-    /** Pseudorandom numbers that follow from the time, the revision and the {@link #seed}, so simulations repeat. */
+    /**
+     * Pseudorandom numbers that are determined by the time, the revision and the {@link #seed}, so that simulations are
+     * reproducible.
+     */
     public RandomGenerator random() {
         if (random == null) {
             random = new SplittableRandom(Long.reverse(timestampMillis) ^ revision ^ seed);
@@ -203,7 +223,8 @@ public final class KeySpace {
 
     /** Makes the random numbers differ from those of other reads or log entries in the same millisecond. */
     void seed(long unique) {
-        // Spread over all bits, or consecutive seeds and consecutive revisions would cancel each other.
+        // Scramble the bits. Otherwise consecutive seeds and consecutive revisions could cancel out in the XOR in
+        // random().
         seed = new SplittableRandom(unique).nextLong();
     }
 
@@ -216,8 +237,9 @@ public final class KeySpace {
     }
 
     /**
-     * Every look at a key reads its packed rows, although most commands need few of them or none. They are exempt from
-     * the read limit, which would otherwise stop a script that checks or deletes many small collections.
+     * Parses a key's row. The row includes the packed rows of a small collection, although most commands need few of
+     * them or none. Packed rows are therefore exempt from the read limit, which would otherwise abort a script that
+     * checks or deletes many small collections.
      */
     private StoredValue parseValue(byte[] row) {
         var value = rows.parse(StoredValue.parser(), row);
@@ -239,7 +261,10 @@ public final class KeySpace {
         return slots;
     }
 
-    /** The time up to which things have expired: {@link #clockMillis}, or 0 {@linkplain #ignoringExpiry if nothing has}. */
+    /**
+     * The time with which expiry times are compared: {@link #clockMillis}, or 0 during {@link #ignoringExpiry}, so that
+     * nothing counts as expired.
+     */
     public long nowMillis() {
         return ignoresExpiry ? 0 : timestampMillis;
     }
@@ -249,7 +274,10 @@ public final class KeySpace {
         return timestampMillis;
     }
 
-    /** Makes the time later than any that a client has seen. Call it first in an operation that may {@link #readTime}. */
+    /**
+     * Advances the clock past every time that a client has seen. Call it at the start of an operation that may call
+     * {@link #readTime}.
+     */
     public void tick() {
         clock.tick();
         timestampMillis = clock.millis();
@@ -260,7 +288,10 @@ public final class KeySpace {
         return clock.read();
     }
 
-    /** Repeats writes that another server has done earlier. What had expired by then, that server has deleted explicitly. */
+    /**
+     * Runs writes that replay those of another server, with no key counting as expired. If a key had expired when that
+     * server ran the writes, the server has sent an explicit deletion for it.
+     */
     public void ignoringExpiry(Runnable writes) {
         ignoresExpiry = true;
         try {
@@ -285,7 +316,10 @@ public final class KeySpace {
         return timeToLiveMillis < 0 || expires < timestampMillis ? Long.MAX_VALUE : expires;
     }
 
-    /** The expiry time of a key that is changed: an existing key keeps its own, a new one gets the time to live. */
+    /**
+     * The expiry time for a key that is modified in place: an existing key keeps its expiry time, and a new key expires
+     * after {@code timeToLiveMillis} (0 for never).
+     */
     public long keptExpiry(ByteString key, long timeToLiveMillis) {
         var current = get(key);
         return current.isPresent() ? current.get().getExpiresAtMillis() : expiresAt(timeToLiveMillis);
@@ -313,8 +347,11 @@ public final class KeySpace {
     }
 
     /**
-     * The sweeper will not find an expired value that is overwritten, so the change carries its keyspace event. A separate
-     * change would have the same version, and a watcher that skips repeated versions would miss the new value.
+     * Adds to a change what is needed to replace the old value: the deletion of its rows and of its expiry index entry.
+     *
+     * <p>If the old value had expired, the sweeper will never find it, so this change carries the keyspace event
+     * {@code expired}. A separate change would have the same version, and a watcher that skips repeated versions would
+     * miss the new value.
      */
     private void overwrite(StoredValue old, Change.Builder change) {
         change.setReplacesExpired(announcesExpired && Expiry.hasPassed(old.getExpiresAtMillis(), nowMillis()));
@@ -330,8 +367,10 @@ public final class KeySpace {
     }
 
     /**
-     * An operation's changes apply together, so a run of changes to one collection needs only its last metadata. That of
-     * a string is its length, which watchers get with each change. That of a hash decides its entry in the expiry index.
+     * Saves log space by clearing the metadata of the previous change, if the current operation made that change to the
+     * same collection. An operation's changes are applied together, so only the last metadata matters. Strings and
+     * hashes are excepted: watchers get a string's length with each change, and a hash's metadata determines its entry
+     * in the expiry index.
      */
     private void dropSupersededMetadata(ByteString key) {
         int last = changes.size() - 1;
@@ -346,12 +385,19 @@ public final class KeySpace {
         }
     }
 
-    /** Whether the current operation may create packed collections. Those that exist are read and written in any case. */
+    /**
+     * Whether the current operation may create packed collections. Existing packed collections can always be read and
+     * written.
+     */
     boolean mayPack() {
         return mayPack;
     }
 
-    /** @param names those of all stored rows; null if they are not known */
+    /**
+     * Logs the deletion of a collection that a command has emptied.
+     *
+     * @param names the stored names of all its rows; null if they are not known
+     */
     void deleteCollection(Change.Builder change, List<ByteString> names) {
         get(change.getKey()).ifPresent(old -> {
             change.setKind(Change.Kind.DELETE).setVersion(version()).setStaleExpiryMillis(Expiry.dueMillis(old));
@@ -403,7 +449,10 @@ public final class KeySpace {
                         : change(Change.Kind.DELETE, key).setEvent(event)));
     }
 
-    /** If the key's own time has not passed, it is a hash whose last field has expired. */
+    /**
+     * The change that removes an expired key. If the key's own expiry time has not passed, the key is a hash whose last
+     * field has expired, and the event is {@code hexpired}.
+     */
     private Change.Builder expired(ByteString key, StoredValue old) {
         var change = change(Change.Kind.EXPIRED, key);
         return Expiry.hasPassed(old.getExpiresAtMillis(), nowMillis())
@@ -416,7 +465,10 @@ public final class KeySpace {
         removals.add(Removal.ofKey(change.getKey(), old.getVersion()));
     }
 
-    /** Deletes all keys of a span that is not empty. Their entries may stay in the expiry index until they are due. */
+    /**
+     * Deletes all keys in a span, which must not be an empty range. The keys' entries may stay in the expiry index
+     * until they are due.
+     */
     public void deleteRange(KeySpan span) {
         long newestVersion = hasWritten ? version() : revision;
         var change = change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to());
@@ -428,7 +480,10 @@ public final class KeySpace {
         }
     }
 
-    /** At most {@code limit} entries of the expiry index that are due, the earliest first; fewer if keys are long. */
+    /**
+     * At most {@code limit} entries of the expiry index that are due, the earliest first; fewer if keys are long.
+     * Returns no entries while the partition follows Redis: see {@link Follower}.
+     */
     List<ExpiryEntry> dueEntries(int limit) {
         if (following().isPresent()
                 || obeysLegacyKey
@@ -440,10 +495,11 @@ public final class KeySpace {
     }
 
     /**
-     * Removes expired fields, if a due entry of the expiry index is that of a hash which has other fields too. The entry
-     * then moves to the time of the first field that is left.
+     * Removes the expired fields of a hash, if a due entry of the expiry index belongs to a hash that has not expired
+     * as a whole. The entry then moves to the next expiry time of the key or of a remaining field.
      *
-     * @return how many, at most {@code limit}. If 0, the entry is one for {@link #deleteDue}
+     * @return the number of removed fields, at most {@code limit}. If it is 0, the caller must pass the entry to
+     *     {@link #deleteDue}
      */
     int deleteDueFields(ExpiryEntry entry, int limit) {
         var key = entry.key();
@@ -453,13 +509,16 @@ public final class KeySpace {
                 .orElse(0);
     }
 
-    /** Empty if the entry is stale. */
+    /**
+     * The row of the key that an expiry index entry refers to; empty if the entry is stale, because the key was deleted
+     * or has another expiry time now.
+     */
     private Optional<StoredValue> rowOf(ExpiryEntry entry) {
         return row(entry.key()).filter(value -> Expiry.dueMillis(value) == entry.expiresAtMillis());
     }
 
     /**
-     * Deletes a due entry of the expiry index, and its key if that still has this expiry time.
+     * Deletes a due entry of the expiry index, and also the entry's key, unless the entry is stale.
      *
      * @return whether the key was deleted
      */
@@ -474,7 +533,7 @@ public final class KeySpace {
     }
 
     /**
-     * Publishes a message if the operation commits. It is part of the log entry.
+     * Publishes a message if the operation commits. The message is part of the log entry.
      *
      * @return the number of its subscribers, as far as this node knows them
      */
@@ -488,7 +547,7 @@ public final class KeySpace {
     /**
      * Accounts for memory that the operation is about to keep, other than rows.
      *
-     * @throws WorkMemory.Exhausted if the node has none for it now
+     * @throws WorkMemory.Exhausted if the node cannot spare that memory now
      */
     public void hold(long bytes) {
         if (rows != null) {
@@ -496,12 +555,18 @@ public final class KeySpace {
         }
     }
 
-    /** The limit for the changes of an operation, for its reply, and for what it keeps in memory. */
+    /**
+     * The size limit in bytes that applies separately to an operation's changes, to its reply, and to the data that it
+     * keeps in memory.
+     */
     public static int maxBytes(TableSettings table) {
         return table.getMaxRequestBytes() == 0 ? SizeLimits.DEFAULT_REQUEST : table.getMaxRequestBytes();
     }
 
-    /** Aborts an operation that has run too long. Reading a row does that too, so only other long loops need it. */
+    /**
+     * Aborts an operation that has exceeded its time limit. Reading a row checks the limit too, so only long loops that
+     * read no rows need to call this.
+     */
     public void checkTime() {
         rows.checkTime();
     }
@@ -530,7 +595,8 @@ public final class KeySpace {
     }
 
     /**
-     * Marks the old expiry index entry as stale. If the new value has no expiry, the entry is left until it is due,
+     * Makes a change delete the key's old entry in the expiry index, if the change writes an entry with another time.
+     * If the new value does not expire, the old entry stays until it is due. Stale entries must be tolerated anyway,
      * because a plain set does not always read the old value.
      */
     private static Change.Builder replaceExpiry(StoredValue old, Change.Builder change) {
@@ -574,7 +640,10 @@ public final class KeySpace {
 
     // ---- following a Redis server: see Follower -------------------------------------------------------------------
 
-    /** Empty unless the table follows a Redis server. Only writes know it. */
+    /**
+     * The partition's {@link Follower} state, including the changes so far; empty unless the partition follows a Redis
+     * server. Always empty in a read-only view.
+     */
     public Optional<Following> following() {
         var following = followingAtStart;
         for (var change : changes) {
@@ -583,7 +652,10 @@ public final class KeySpace {
         return following;
     }
 
-    /** @param next with an empty run to stop following */
+    /**
+     * @param next the new {@link Follower} state; a state with an empty {@code run} (the id of the import) stops the
+     *     following
+     */
     public void setFollowing(Following next) {
         add(Change.newBuilder().setFollowing(next));
     }
@@ -595,12 +667,18 @@ public final class KeySpace {
 
     // ---- for scripts, whose commands and duration are not known in advance ---------------------------------------
 
-    /** Returns how long the script may run, in nanoseconds. Call {@link #countScriptTime} afterwards. */
+    /**
+     * Starts timing a script, and returns how long it may run, in nanoseconds. Call {@link #countScriptTime}
+     * afterwards.
+     */
     public long beginScript() {
         return rows.beginScript();
     }
 
-    /** Returns the nanoseconds that a script has earned since the last call: see {@link TimeLimit}. */
+    /**
+     * Returns the extra running time, in nanoseconds, that a script has earned by changing rows since the last call:
+     * see {@link TimeLimit}.
+     */
     public long earnScriptTime() {
         return rows.earnScriptTime();
     }
@@ -621,7 +699,10 @@ public final class KeySpace {
 
     // ---- for the evaluator --------------------------------------------------------------------------------------
 
-    /** Makes this a primary's view. The clock must show the time that the view was created with. */
+    /**
+     * Makes this a primary's view, which can read the time and check watched keys. The clock must show the timestamp
+     * that was passed to the constructor.
+     */
     void onPrimary(LogClock logClock, RemovalHistory.OfPartition removed) {
         clock = logClock;
         history = removed;
@@ -637,7 +718,10 @@ public final class KeySpace {
         announcesExpired = announces;
     }
 
-    /** @param clusterVersion that of the next operation, which decides how the collections that it creates are stored */
+    /**
+     * @param clusterVersion the cluster version in the next operation, which decides whether the collections that the
+     *     operation creates may be packed
+     */
     void packAt(int clusterVersion) {
         mayPack = Feature.PACKED_COLLECTIONS.isEnabledAt(clusterVersion);
     }
@@ -698,7 +782,10 @@ public final class KeySpace {
         return changes;
     }
 
-    /** The number of writes before the current operation. A read may also see later ones. */
+    /**
+     * The partition's revision before the current operation; every write increases it by one. In a read-only view, the
+     * rows may also include later writes.
+     */
     public long revision() {
         return revision;
     }

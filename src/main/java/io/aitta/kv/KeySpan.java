@@ -47,7 +47,10 @@ public record KeySpan(ByteString from, ByteString to) {
         return intersection(new KeySpan(ofKey(key).to, ByteString.EMPTY));
     }
 
-    /** The slots that its keys can have: only one if they share a prefix with a whole hash tag. */
+    /**
+     * The hash slots that the keys of this span can have: a single slot if all keys share a prefix that contains a
+     * complete hash tag, and otherwise all slots.
+     */
     public SlotRange slots() {
         String text = from.toString(StandardCharsets.ISO_8859_1);
         var upToTag = from.substring(0, text.indexOf('}', text.indexOf('{')) + 1);

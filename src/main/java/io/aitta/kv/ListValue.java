@@ -32,7 +32,10 @@ public final class ListValue {
 
     private final Elements rows;
 
-    /** The whole positions from {@code head} (inclusive) to {@code tail} (exclusive) enclose all items. */
+    /**
+     * All items have positions from {@code head} (inclusive) to {@code tail} (exclusive). Both bounds are integers,
+     * even if items have fractional positions.
+     */
     private long head = ORIGIN;
 
     private long tail = ORIGIN;
@@ -64,7 +67,10 @@ public final class ListValue {
         return rows.size();
     }
 
-    /** The index must exist, here and in other methods. */
+    /**
+     * The item at an index, counted from 0 at the left end. The index must exist, here and in the other methods that
+     * take one.
+     */
     public ByteString get(long index) {
         return rows.get(nameAt(index)).orElseThrow();
     }
@@ -96,7 +102,7 @@ public final class ListValue {
         return item;
     }
 
-    /** Deletes items at one end, at most all. */
+    /** Deletes {@code count} items at one end. The count must not exceed the size of the list. */
     public void drop(End end, long count) {
         if (!isSparse && count <= Elements.FEW_ROWS) {
             for (int i = 0; i < count; i++) {
@@ -116,7 +122,10 @@ public final class ListValue {
         }
     }
 
-    /** Inserts an item on one side of the first item that equals the pivot. Returns false if there is none. */
+    /**
+     * Inserts an item on one side of the first item that equals the pivot. Returns false if the pivot is not in the
+     * list.
+     */
     public boolean insert(ByteString pivot, End side, ByteString item) {
         var found = find(pivot, End.LEFT, 1);
         if (found.isEmpty()) {
@@ -162,7 +171,8 @@ public final class ListValue {
     }
 
     /**
-     * Gives consecutive positions to the items on one side of an edit, if that is cheap.
+     * After an insertion or removal, restores consecutive positions by moving the items between the edit and the nearer
+     * end. If too many items or bytes would have to move, the list becomes sparse instead.
      *
      * @param left how many items would have to move at the left end; likewise {@code right}
      */
@@ -205,12 +215,18 @@ public final class ListValue {
         return Elements.bigEndian(position, Long.BYTES);
     }
 
-    /** Further bytes of a name are the digits of a fraction, in base 256. */
+    /**
+     * The integer part of the position in a row name, which is its first eight bytes. Any further bytes are the digits
+     * of a fraction, in base 256.
+     */
     static long position(ByteString name) {
         return Elements.numberAt(name, 0, Long.BYTES);
     }
 
-    /** Positions stay near the origin, so the sum has as many bytes as its terms. */
+    /**
+     * The name of the position halfway between two positions. Positions stay near {@link #ORIGIN}, so the halved sum
+     * has the same number of bytes as the operands.
+     */
     private static ByteString midpoint(ByteString one, ByteString other) {
         int length = Math.max(one.size(), other.size()) + 1;
         byte[] digits = new BigInteger(Arrays.copyOf(one.toByteArray(), length))

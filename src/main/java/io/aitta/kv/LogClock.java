@@ -19,7 +19,10 @@ public final class LogClock {
     /** The microseconds since the beginning of {@link #millis}: 0 to 999. */
     private long fraction;
 
-    /** No operation has read the time with this {@link #fraction}, or a later one. 0 to 1,000. */
+    /**
+     * The lowest {@link #fraction} from which on no operation has read the time in this millisecond. 0 to 1,000, where
+     * 1,000 means that the whole millisecond is used up.
+     */
     private long firstUnreadFraction = MICROS_PER_MILLI;
 
     /** @param loggedMillis the time in the newest log entry. An earlier primary may have used any of its microseconds */
@@ -44,7 +47,10 @@ public final class LogClock {
         firstUnreadFraction = 0;
     }
 
-    /** Moves past the times that were read. Call it before an operation that may {@link #read}, never during one. */
+    /**
+     * Advances the clock past all times that {@link #read} has returned. Call it before an operation that may read the
+     * time, never during an operation.
+     */
     public void tick() {
         fraction = Math.max(fraction, firstUnreadFraction);
         if (fraction == MICROS_PER_MILLI) {
@@ -52,7 +58,10 @@ public final class LogClock {
         }
     }
 
-    /** The time for a client to see. It stays the same during an operation, as in Redis since 7.2. */
+    /**
+     * Returns the time to show to a client, in Unix microseconds. It stays the same during an operation, as in Redis
+     * since 7.2.
+     */
     public long read() {
         firstUnreadFraction = fraction + 1;
         return millis * MICROS_PER_MILLI + fraction;

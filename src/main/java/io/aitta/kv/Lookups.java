@@ -9,14 +9,15 @@ public final class Lookups {
     private int hits;
     private int misses;
 
-    /** Called before and after each command. */
+    /** Turns counting on or off. Called before and after each command. */
     public void setCounting(boolean counts) {
         isCounting = counts;
         lastKey = null;
     }
 
     void add(ByteString key, boolean isFound) {
-        // By identity: a command may look at one argument several times, while MGET k k has two lookups.
+        // Keys are compared by identity: a command that reads one argument several times counts once, while MGET k k
+        // counts twice.
         if (isCounting && key != lastKey) {
             lastKey = key;
             hits += isFound ? 1 : 0;

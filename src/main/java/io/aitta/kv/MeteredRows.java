@@ -32,7 +32,10 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         }
     }
 
-    /** Once an entry's scripts have run this long, further operations wait, so that the earlier ones get their responses. */
+    /**
+     * Once an entry's scripts have run this long, further operations wait for the next entry, so that the responses of
+     * the earlier operations are not delayed further.
+     */
     private static final long ENTRY_SCRIPT_NANOS = 50_000_000;
 
     private static final long ENTRY_NANOS = 300_000_000;
@@ -40,19 +43,31 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     /** Optional work stops after this long, whatever the time limit is. */
     private static final long OPTIONAL_WORK_NANOS = 1_000_000_000;
 
-    /** A longer time between two checks is a pause of the process or the disk, which must not abort an operation. */
+    /**
+     * The most time that is counted between two calls of {@link #checkTime}. A longer gap is a pause of the process or
+     * a stall of the disk, which must not make an operation exceed its time limit.
+     */
     private static final long MAX_STEP_NANOS = 200_000_000;
 
-    /** A write may read this much, however low its other limits are. It bounds how long the partition is busy with it. */
+    /**
+     * The read limit of a write operation, in bytes, unless its size limit is higher. The read limit bounds how long
+     * one operation keeps the partition busy.
+     */
     static final int MIN_READ_BYTES = 64 << 20;
 
-    /** Optional work stops at this size of an operation's changes. */
+    /** Optional work, such as the removal of expired keys, stops when the operation's changes reach this many bytes. */
     static final int OPTIONAL_LOG_BYTES = 250_000;
 
-    /** What a written row counts in addition to its key and its value, because it is several objects. */
+    /**
+     * The bytes that are counted for a written row in addition to its key and its value, for the overhead of its Java
+     * objects.
+     */
     static final int ROW_OVERHEAD = 64;
 
-    /** An operation claims {@link WorkMemory} in these steps. The first is free, so that a small one never waits. */
+    /**
+     * An operation claims {@link WorkMemory} in steps of this size. The first step needs no claim, so that a small
+     * operation never waits for memory.
+     */
     private static final int STEP_BYTES = 2 << 20;
 
     /** Replaces {@link #STEP_BYTES} after {@link #claimEarly}. With 4,000 primaries, the free steps take 16 MiB. */
@@ -67,7 +82,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     private int maxBytes = SizeLimits.DEFAULT_REQUEST;
     private boolean isRead;
 
-    /** What the current operation may still hold before it claims more. */
+    /** How many more bytes the current operation may {@link #hold} before it must claim more {@link WorkMemory}. */
     private long grantedBytes = STEP_BYTES;
 
     private boolean claimsEarly;
@@ -104,7 +119,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         return timeLimit.exceeded(earnedNanos);
     }
 
-    /** The limit for the changes of the current operation. */
+    /** The size limit for the changes of the current operation, in bytes. */
     int maxBytes() {
         return maxBytes;
     }
@@ -113,7 +128,10 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         return batch;
     }
 
-    /** For a read: each row repeats its key, so a reply of the maximum size may need several times as many bytes of rows. */
+    /**
+     * Lifts the read limit, for a read-only request. Each row repeats its key, so a reply of the maximum size may need
+     * several times as many bytes of rows.
+     */
     void allowAnyReads() {
         isRead = true;
     }
@@ -127,7 +145,10 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         grantedBytes = SHORT_STEP_BYTES;
     }
 
-    /** Starts the next operation. */
+    /**
+     * Starts the next operation, whose changes may take up to {@code operationBytes}. {@link #rollBack} returns to this
+     * point.
+     */
     void savepoint(int operationBytes) {
         maxBytes = operationBytes;
         if (!claimsEarly) {
@@ -219,7 +240,10 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         return more;
     }
 
-    /** A script may compute for long between two checks, so it measures its own time. */
+    /**
+     * Records the duration of a script. The script measures that itself, because it may compute for longer than
+     * {@link #MAX_STEP_NANOS} without a call of {@link #checkTime}.
+     */
     void countScriptTime(long nanos) {
         scriptNanos += nanos;
         busyNanos = Math.max(busyNanos, busyNanosBeforeScript + nanos);
@@ -253,7 +277,10 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         }
     }
 
-    /** Lets bytes that were just read count for the entry, but not against the limits of the current operation. */
+    /**
+     * Exempts bytes that were just read from the read limit of the current operation. They still count towards the work
+     * of the entry.
+     */
     void exemptFromReadLimit(int bytes) {
         readBytesAtSavepoint += bytes;
     }
@@ -264,7 +291,10 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         hold(bytes + ROW_OVERHEAD);
     }
 
-    /** Aborts an operation that has buffered more than it could write, before that takes more memory. */
+    /**
+     * Aborts the current operation if {@code bytes} exceeds its size limit. Callers that buffer writes check early,
+     * before the buffer takes more memory.
+     */
     void requireWritable(long bytes) {
         if (bytes > maxBytes) {
             throw new LimitExceeded("change", maxBytes);

@@ -19,11 +19,11 @@ import java.util.function.Predicate;
 
 /**
  * What the primary knows about one kind of {@link Operation}, and the table of all kinds: each {@link GrpcWrite}, Redis
- * commands, and those that nodes send themselves.
+ * commands, and the internal operations of nodes, such as the removal of expired keys.
  *
- * @param keys of a complete operation
- * @param adds whether it can make the data larger
- * @param isComplete whether no required field is missing
+ * @param keys returns the keys of an operation, which must be complete
+ * @param adds whether an operation can make the data larger
+ * @param isComplete whether an operation has all required fields
  */
 record OperationType(
         Function<Operation, List<ByteString>> keys,
@@ -33,7 +33,10 @@ record OperationType(
     /** The maximum number of entries of the expiry index that one operation may check. */
     static final int MAX_LOOKED_AT = 10_000;
 
-    /** The caller must roll back after a rejection, because a transaction may already have written. */
+    /**
+     * Runs an operation and fills in its outcome. The caller must roll back after a rejection, because a transaction
+     * may already have written.
+     */
     @FunctionalInterface
     interface Action {
         void run(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected;
@@ -49,7 +52,7 @@ record OperationType(
                         operation -> operation.getRedis().getCommandsList().stream()
                                 .flatMap(command -> DataCommands.keysOf(command).stream())
                                 .toList(),
-                        // Elements that are put back must not be lost to a nearly full disk.
+                        // Putting back a popped element is allowed on a nearly full disk, or the element would be lost.
                         operation -> !operation.hasPutBack() && DataCommands.adds(operation.getRedis()),
                         operation -> DataCommands.isComplete(operation.getRedis())
                                 && !(operation.hasWait() && operation.getRedis().getTransaction()),
@@ -98,7 +101,10 @@ record OperationType(
                 .setMisses(keys.lookups().misses());
     }
 
-    /** If the pop has emptied the key, the key is created again with its former expiry time, unless that has passed. */
+    /**
+     * Puts back elements that a blocking pop has taken but its client did not get. If the pop has emptied the key, the
+     * key is created again with its former expiry time, unless that time has passed.
+     */
     private static void putBack(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected {
         var key = DataCommands.keysOf(operation.getRedis().getCommands(0)).get(0);
         long expiresAtMillis = operation.getPutBack().getExpiresAtMillis();
@@ -141,7 +147,8 @@ record OperationType(
                 if (lookedAt == 0) {
                     throw cold;
                 }
-                // The removal of a key reads all its rows before it writes any, so the earlier removals can stay.
+                // Stop here, but keep the earlier removals. This key is untouched, because a removal reads all rows of
+                // a key before it writes any.
                 keys.yieldNow();
             }
             if (lookedAt == limit || keys.shouldYield()) {

@@ -24,7 +24,8 @@ import java.util.zip.CRC32C;
  * Encodes client writes. An operation is serialized once, here, and reaches the primary's {@link Evaluator} unchanged.
  * The caller validates sizes.
  *
- * <p>{@code session} is null for an operation that is not protected against being applied twice. A stamp names one
+ * <p>The parameter {@code session} is the stamp of a write session: the client id and sequence number that deduplicate
+ * retries. It is null for an operation that is not protected against being applied twice. A stamp identifies one
  * operation: the operations of a request with many keys need stamps that differ in {@code item}.
  */
 public final class Operations {
@@ -85,7 +86,7 @@ public final class Operations {
         return marker(name, null);
     }
 
-    /** As above, with a session stamp, which may be null. */
+    /** Like {@link #marker(ByteString)}, with a session stamp, which may be null. */
     public static byte[] marker(ByteString name, SessionStamp session) {
         return encode(Operation.newBuilder().setMarker(name), session);
     }
@@ -97,7 +98,7 @@ public final class Operations {
         return encode(Operation.newBuilder().setTransaction(transaction), session);
     }
 
-    /** The key of an encoded gRPC write of one key; empty for other operations. */
+    /** The key of an encoded single-key gRPC write; empty for other operations. */
     public static Optional<ByteString> keyOf(byte[] encoded) {
         return OperationType.decode(encoded)
                 .filter(operation -> !operation.hasRedis() && !operation.hasTransaction())
@@ -105,8 +106,8 @@ public final class Operations {
     }
 
     /**
-     * Whether an encoded operation can be rejected for a full disk without being evaluated. A waiter cannot, because it may
-     * have been served already.
+     * Whether an encoded operation adds data, and so may be rejected for a full disk without being evaluated. False for
+     * a blocking command, because an earlier attempt may already have been served.
      */
     public static boolean adds(byte[] encoded) {
         return OperationType.decode(encoded)
@@ -119,7 +120,11 @@ public final class Operations {
         return OperationType.of(operation).adds().test(operation);
     }
 
-    /** @param operation without a session */
+    /**
+     * Serializes an operation, adding the session stamp unless it is null.
+     *
+     * @param operation must not have a session stamp yet
+     */
     public static byte[] encode(Operation.Builder operation, SessionStamp session) {
         if (session != null) {
             operation.setSession(session);
@@ -127,9 +132,12 @@ public final class Operations {
         return operation.build().toByteArray();
     }
 
-    /** The kind of a serialized {@code Outcome}, which is its first field. Null if it has none. */
+    /**
+     * The kind of a serialized {@code Outcome}, read from the tag of its first field without parsing the message.
+     * {@code KIND_NOT_SET} if the outcome is empty, and null if the first field is not a kind.
+     */
     public static Outcome.KindCase kindOf(byte[] outcome) {
-        // A tag has one byte up to field 15, and two beyond.
+        // A protobuf tag has one byte for field numbers up to 15, and two bytes for higher numbers.
         int tag = outcome.length == 0 ? 0 : outcome[0] >= 0 ? outcome[0] : outcome[0] & 0x7f | outcome[1] << 7;
         return Outcome.KindCase.forNumber(WireFormat.getTagFieldNumber(tag));
     }
@@ -147,13 +155,13 @@ public final class Operations {
         return encoded.length > 0 && WireFormat.getTagFieldNumber(encoded[0]) == Operation.REMOVE_EXPIRED_FIELD_NUMBER;
     }
 
-    /** What an encoded operation polls for; empty if it is no poll. */
+    /** The poll in an encoded operation; empty if the operation is not a poll. */
     public static Optional<Wait> pollOf(byte[] encoded) {
         return OperationType.decode(encoded).filter(Operation::hasPoll).map(Operation::getPoll);
     }
 
     /**
-     * The operation that returns what a blocking pop has taken.
+     * Encodes the operation that undoes a blocking pop, by putting the popped elements back.
      *
      * @param command an encoded blocking command
      * @return empty if the outcome took nothing, or the command is not one of the {@link BlockingPops}
@@ -167,7 +175,10 @@ public final class Operations {
                 .toByteArray());
     }
 
-    /** Adds fields to an encoded operation. */
+    /**
+     * Adds protobuf fields to an encoded operation without decoding it: concatenated messages are merged when they are
+     * parsed.
+     */
     public static byte[] with(byte[] encoded, Operation.Builder fields) {
         return Bytes.concat(encoded, fields.build().toByteArray());
     }
@@ -187,7 +198,7 @@ public final class Operations {
         return KeySpace.maxBytes(table(operation));
     }
 
-    /** The settings that apply to an operation; the defaults for one that a node sends itself. */
+    /** The table settings that an operation carries; the defaults for an internal operation, which carries none. */
     static TableSettings table(Operation operation) {
         return operation.hasRedis() ? operation.getRedis().getTable() : operation.getTable();
     }

@@ -13,14 +13,18 @@ import java.util.List;
  *
  * <p>The rows in the buckets stay, although they could be left out of a table that never splits: cursors, hash tags and
  * range deletions rely on them, and so the table can still be sharded without moving a row. Each replica derives the
- * copies from the rows of an entry, so neither the evaluator nor the binlog knows of them.
+ * copies from the rows of an entry, so neither the evaluator nor the binlog knows of the copies.
  */
 public final class OrderedIndex {
     private static final int BUCKET = 0;
 
     private OrderedIndex() {}
 
-    /** Whether a replica has the index, and it is the best way to read the selection. A hash tag needs one seek anyway. */
+    /**
+     * Whether a selection should be read from the ordered index: the replica has the index, and the selection is
+     * ordered and covers all slots. Keys that share a hash tag are in one bucket, so they need only one seek without
+     * the index.
+     */
     public static boolean serves(ApplyStateRecordOrBuilder replica, Selection selection) {
         return replica.getOrderedIndex()
                 && selection.ordered()
@@ -37,14 +41,15 @@ public final class OrderedIndex {
         return RowLayout.row(BUCKET, RowLayout.ORDERED, key);
     }
 
-    /** Adds what keeps the index up to date to the other rows of an entry. */
+    /** Adds the index updates for a log entry to {@code rows}, which must already contain the entry's other rows. */
     static void update(Effects effects, RowBatch rows) {
         if (effects.hasSplit()) {
             delete(KeySpan.ALL, rows);
             return;
         }
         for (Change change : effects.getChangesList()) {
-            // Other deletions have a tombstone for each key, or one for all rows of the partition.
+            // Only ranges that are dropped from buckets need a range tombstone here. Other deletions have a tombstone
+            // for each key, which is copied below, or one range tombstone for the whole partition.
             if (change.getDroppedBucketsCount() > 0) {
                 delete(new KeySpan(change.getKey(), change.getTo()), rows);
             }

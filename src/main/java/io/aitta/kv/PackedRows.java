@@ -22,8 +22,8 @@ import java.util.function.BiPredicate;
  */
 public final class PackedRows {
     /**
-     * The maximum size. Every write of a packed collection logs and stores all of it, so a higher limit would make
-     * small writes expensive. The limit is not part of the format.
+     * The maximum size of the packed rows, in bytes. Every write to a packed collection logs and stores all its rows,
+     * so a higher limit would make small writes expensive. The limit is not part of the format.
      */
     static final int MAX_BYTES = 1 << 10;
 
@@ -54,7 +54,9 @@ public final class PackedRows {
         return !row.getPackedRows().isEmpty();
     }
 
-    /** The number of rows that a key has in the store besides its own. */
+    /**
+     * The number of rows that a key has in the store in addition to its value row or header. 0 for a packed collection.
+     */
     public static long separateRows(StoredValue row) {
         return isPacked(row) ? 0 : row.getFields();
     }
@@ -98,7 +100,10 @@ public final class PackedRows {
 
     // ---- reading ------------------------------------------------------------------------------------------------
 
-    /** Null if there is no such row. The result is a copy, so that it does not keep all rows in memory. */
+    /**
+     * The value of the named row; null if there is no such row. The result is a copy, so that it does not keep all rows
+     * in memory.
+     */
     ByteString get(byte[] name) {
         int index = search(name);
         return index < 0 ? null : value(index);
@@ -115,7 +120,7 @@ public final class PackedRows {
      * As {@link Elements#visit}.
      *
      * @param to exclusive; null for the end
-     * @param hiddenBytes how many bytes at the beginning of each name the visitor does not get
+     * @param hiddenBytes how many leading bytes (the generation) are cut off each name before the visitor gets it
      */
     boolean visit(
             byte[] from, byte[] to, boolean reverse, int hiddenBytes, BiPredicate<ByteString, ByteString> visitor) {
@@ -132,7 +137,7 @@ public final class PackedRows {
 
     // ---- changing -----------------------------------------------------------------------------------------------
 
-    /** Returns these rows with one added or replaced; null if they would exceed {@link #MAX_BYTES}. */
+    /** Returns a copy in which the named row is added or replaced; null if the copy would exceed {@link #MAX_BYTES}. */
     PackedRows with(byte[] name, ByteString value) {
         int index = search(name);
         int first = index < 0 ? -index - 1 : index;

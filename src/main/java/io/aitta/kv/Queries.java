@@ -20,8 +20,8 @@ public final class Queries {
     private Queries() {}
 
     /**
-     * Whether a read needs nothing but the value of its key, so that the store can read many of them at once. That is one
-     * row, unless the read {@link #needsChunks}.
+     * Whether a read needs nothing but the value of its key, so that the store can serve many such reads with one
+     * multi-get. The value is a single row, unless the read {@link #needsChunks}.
      */
     public static boolean needsOnlyValue(GetOperation get) {
         return !get.getKey().isEmpty();
@@ -32,7 +32,10 @@ public final class Queries {
         return stored.isPresent() && Chunks.isChunked(stored.get()) && !get.getOmitsBytes();
     }
 
-    /** A replica leaves out the last of several reads once the first have results of this size. */
+    /**
+     * The limit in bytes for the results of a batch of reads. Once the results so far reach this size, the replica
+     * leaves out the remaining reads.
+     */
     public static long maxBytes(List<GetOperation> gets) {
         var first = gets.get(0);
         return first.hasRedis() || first.getMaxReplyBytes() == 0 ? BATCH_BYTES : first.getMaxReplyBytes();
@@ -51,8 +54,8 @@ public final class Queries {
      * Serves any read.
      *
      * @param rows must not change during the call
-     * @param revision the rows include all writes up to this one, and perhaps later ones
-     * @throws RowReader.Failure if they cannot be read
+     * @param revision the rows include all writes up to this revision, and perhaps later ones
+     * @throws RowReader.Failure if the rows cannot be read
      * @throws WorkMemory.Exhausted if there is no memory for a large reply now
      */
     public static GetOutcome serve(

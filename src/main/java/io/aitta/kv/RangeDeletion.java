@@ -7,17 +7,20 @@ import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
 
 /**
- * Decides how the keys of a span are deleted. They are spread over up to 256 buckets, and each range tombstone slows
- * down reads until it is compacted. So a bucket gets one only if the span has many keys there, or a collection that
- * is not packed.
+ * Decides how the keys of a span are deleted. The keys are spread over up to 256 buckets, and each range tombstone
+ * slows down reads until it is compacted. So a bucket gets a range tombstone only if the span has many keys there, or a
+ * collection or string with separate rows. Otherwise its keys are deleted one by one.
  */
 final class RangeDeletion {
-    /** The keys of a bucket are deleted one by one if they are at most this large together. */
+    /** The span's keys in a bucket are deleted one by one if their row keys total at most this many bytes. */
     private static final int LISTED_BYTES_PER_BUCKET = 256;
 
     private RangeDeletion() {}
 
-    /** Adds to a {@code RANGE_DELETED} change what replicas need to apply it. */
+    /**
+     * Completes a {@code RANGE_DELETED} change with the keys and buckets to drop, so that replicas can apply it without
+     * reading.
+     */
     static Change.Builder plan(Change.Builder change, SlotRange owned, MeteredRows rows) {
         var span = new KeySpan(change.getKey(), change.getTo());
         if (!span.equals(KeySpan.ALL)) {

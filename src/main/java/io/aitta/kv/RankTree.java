@@ -25,24 +25,30 @@ import java.util.function.BiPredicate;
  */
 final class RankTree {
     /**
-     * @param leafRows a larger leaf is split into leaves of half this size. A set of half this size loses its tree
+     * @param leafRows a leaf with more rows is split into leaves of half this size. A set that shrinks to half this
+     *     size drops its tree
      * @param fanOut the maximum number of children, at least 3. Each write logs the nodes on its path
-     * @param boundBytes the maximum size of a bound. Names that agree in so many bytes stay in one leaf, however many
+     * @param boundBytes the maximum size of a bound. Names that share a prefix of this length cannot be separated, so
+     *     they stay in one leaf, however large it gets
      */
     record Shape(int leafRows, int fanOut, int boundBytes) {
         static final Shape DEFAULT = new Shape(128, 32, 256);
     }
 
     /**
-     * What the set's metadata says about the tree.
+     * The part of the sorted set's metadata that describes the tree. The {@code lastId} is the highest node id assigned
+     * so far.
      *
-     * @param nodes the number of its rows
-     * @param rootId 0 if there are none
+     * @param nodes the number of inner nodes, each of which is a row
+     * @param rootId the id of the root; 0 if there are no inner nodes
      */
     record Summary(long nodes, long rootId, long lastId) {
         private static final Summary NONE = new Summary(0, 0, 0);
 
-        /** The encoding of {@link Extents}, which follows, never begins with this byte. */
+        /**
+         * The first byte of an encoded summary. A set without a tree has only its {@link Extents} in the metadata, and
+         * their encoding never begins with this byte.
+         */
         private static final byte MARKER = 0;
 
         private static final int NUMBER_BYTES = 6;
@@ -72,26 +78,32 @@ final class RankTree {
         }
     }
 
-    /** The beginning of the names of the tree's rows. */
+    /** The prefix of the row names of inner nodes. */
     static final ByteString NODE = ByteString.copyFromUtf8("j");
 
-    /** A subtree. Its range ends where that of the next one begins. */
+    /** A subtree, which covers a range of index names. The range ends where the range of the next subtree begins. */
     static final class Node {
-        /** Inclusive. That of a first child is not used: its range begins with its parent's. */
+        /**
+         * The inclusive lower bound of the range. It is ignored for a first child, whose range begins where its
+         * parent's begins.
+         */
         ByteString low;
 
         long count;
 
-        /** 0 for a leaf. */
+        /** The id in the row name of an inner node; 0 for a leaf, which has no row. */
         final long id;
 
-        /** For a leaf that could not be split: the insertions until the next attempt, which pay for its walk. */
+        /**
+         * For a large leaf that could not be split: how many insertions must pass before the next attempt. The delay
+         * amortizes the cost of walking the leaf.
+         */
         private long splitDelay;
 
-        /** Null until they are needed. */
+        /** The children of an inner node; null until {@link RankTree#children} has read them, and for a leaf. */
         private List<Node> children;
 
-        /** The row; null if it has not been read or written. */
+        /** The node's row as it was last read or written; null if neither has happened. */
         private ByteString stored;
 
         private boolean isChanged;
@@ -107,7 +119,10 @@ final class RankTree {
         }
     }
 
-    /** A node with its range, and the number of names before it. */
+    /**
+     * A node, its range of names from {@code from} to {@code to} (exclusive), and the number of names before that
+     * range.
+     */
     private record Place(Node node, ByteString from, ByteString to, long before) {}
 
     private final Elements rows;
@@ -120,8 +135,8 @@ final class RankTree {
     private long lastId;
 
     /**
-     * @param all contains all names of the index
-     * @param size their number
+     * @param all a window that contains all names of the index
+     * @param size the number of names in the index
      */
     RankTree(Elements rows, Window.Rows index, Window all, long size, Summary summary, Shape shape) {
         this.rows = rows;
@@ -144,7 +159,7 @@ final class RankTree {
 
     // ---- reading ------------------------------------------------------------------------------------------------
 
-    /** The number of names before a name, which need not exist. */
+    /** The number of index names that sort before {@code name}, which need not be in the index. */
     long rank(ByteString name) {
         return Elements.ORDER.compare(name, all.to()) >= 0 ? size() : rank(leafOf(name), name);
     }
@@ -164,7 +179,11 @@ final class RankTree {
                 : rank(to) - rank(leaf, from);
     }
 
-    /** @param rank must exist */
+    /**
+     * The index name at a rank.
+     *
+     * @param rank from 0 to {@link #size} (exclusive)
+     */
     ByteString nameAt(long rank) {
         var leaf = rootPlace();
         while (!leaf.node().isLeaf()) {
@@ -178,7 +197,10 @@ final class RankTree {
         return Window.between(leaf.from(), all.to()).nameAt(index, rank - leaf.before(), size() - leaf.before());
     }
 
-    /** The same names as those of a window, without an offset that is long to walk. */
+    /**
+     * Returns an equivalent window that is cheap to visit: a large offset is resolved through the tree into a starting
+     * name.
+     */
     Window seek(Window window) {
         if (window.offset() <= shape.leafRows() / 2 || window.limit() == 0 || root.isLeaf()) {
             return window;
@@ -269,7 +291,8 @@ final class RankTree {
                 level = parentsOf(level);
             }
             root = level.get(0);
-            // A large leaf keeps its parent, which stores its delay.
+            // Collapse roots that have one child. A large leaf keeps its parent, because the parent's row stores the
+            // leaf's splitDelay.
             while (!root.isLeaf() && children(root).size() == 1 && !isLargeLeaf(root.children.get(0))) {
                 delete(root);
                 root = root.children.get(0);
@@ -283,7 +306,10 @@ final class RankTree {
         return node.isLeaf() && node.count > shape.leafRows();
     }
 
-    /** Returns the nodes that take the place of one that has changed. */
+    /**
+     * Restores the shape of a changed subtree, and returns the nodes that replace it: none if it is empty, and several
+     * if it was split.
+     */
     private List<Node> reshape(Place place) {
         var node = place.node();
         if (node.count == 0) {
@@ -326,12 +352,15 @@ final class RankTree {
         return parents;
     }
 
-    /** Walks a leaf, and cuts leaves off its beginning until the rest is small. */
+    /**
+     * Splits a large leaf by walking its names and cutting new leaves off its beginning, until the remainder is small
+     * enough.
+     */
     private final class LeafSplit implements BiPredicate<ByteString, ByteString> {
         private final List<Node> leaves = new ArrayList<>();
         private Node rest;
 
-        /** The number of names that were visited since the last cut, and the last of them. */
+        /** The number of names that were visited since the last cut. {@link #previous} is the last visited name. */
         private long walked;
 
         private ByteString previous;
@@ -344,7 +373,8 @@ final class RankTree {
             index.visit(place.from(), place.to(), false, this);
             leaves.add(rest);
             for (var leaf : leaves) {
-                // A rest that was not walked has only run into the read limit.
+                // Delay the next attempt for a leaf that is still large. The exception is a remainder that was not
+                // walked at all: its split has only stopped at the read limit.
                 leaf.splitDelay = isLargeLeaf(leaf) && (leaf != rest || walked > 0) ? leaf.count : 0;
             }
             return leaves;
@@ -380,7 +410,10 @@ final class RankTree {
 
     // ---- rows ---------------------------------------------------------------------------------------------------
 
-    /** A row has, for each child: its bound, its count, and its id or else its delay as a negative number. */
+    /**
+     * The children of an inner node, decoded from its row on first use. For each child, the row has the lower bound,
+     * the count, and either the id of an inner node or the negated split delay of a leaf.
+     */
     List<Node> children(Node parent) {
         if (parent.children == null) {
             parent.stored = rows.get(name(parent)).orElseThrow();

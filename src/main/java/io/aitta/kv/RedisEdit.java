@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How one key of a Redis server is brought up to date.
+ * The commands that repeat one change of a key on a Redis server.
  *
  * @param expiresAtMillis the key's expiry time afterwards, in Unix milliseconds; 0 for never. The commands do not set it
  * @param commands each with its name and all arguments. Empty if no commands can repeat the change, so that the whole key

@@ -15,15 +15,20 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * Translates the effects in the binlog into Redis commands, which repeat them on a Redis server that has the state before.
- * The commands cost what the change has touched, whatever the size of the collection. They are not idempotent.
+ * Translates the effects in the binlog into Redis commands, which repeat the effects on a Redis server that is in the
+ * preceding state. The cost of the commands depends on the size of the change, not on the size of the collection. The
+ * commands are not idempotent.
  *
- * <p>Redis removes expired keys and fields by its own clock, perhaps before a change that gives them more time has arrived.
- * The commands are chosen so that their replies show this: EXISTS replies 0, or HPEXPIREAT and HPERSIST -2. No other
- * change depends on such a key, because only {@code EXPIRY_CHANGED} changes the expiry time of a collection that exists.
+ * <p>Redis removes expired keys and fields by its own clock, perhaps before a change that extends their time to live
+ * has arrived. The commands are chosen so that their replies show this: EXISTS replies 0, or HPEXPIREAT and HPERSIST
+ * -2. No other change depends on such a key, because only {@code EXPIRY_CHANGED} changes the expiry time of a
+ * collection that exists.
  */
 public final class RedisEdits {
-    /** Lua passes at most 8,000 arguments to a command. */
+    /**
+     * Commands are split at this many elements, because they are run by a Lua script, and Lua passes at most 8,000
+     * arguments.
+     */
     private static final int ELEMENTS_PER_COMMAND = 1_000;
 
     private final ByteString key;
@@ -42,8 +47,8 @@ public final class RedisEdits {
     public static List<RedisEdit> of(List<Event> changes) {
         var edits = new ArrayList<RedisEdit>(changes.size());
         var metadata = ByteString.EMPTY;
-        // Backwards, because of consecutive changes that an operation makes to a collection, only the last has
-        // metadata.
+        // Iterate backwards: when an operation makes consecutive changes to one collection, only the last change has
+        // the metadata.
         for (Event change : Lists.reverse(changes)) {
             metadata = change.getValue().isEmpty() ? metadata : change.getValue();
             var edit = new RedisEdits(change.getKey());
@@ -63,7 +68,8 @@ public final class RedisEdits {
     }
 
     /**
-     * The commands that add a part of a value to a key that has the earlier parts, or is missing.
+     * The commands that copy one page of a value's elements to Redis. The key must hold the earlier pages, or be
+     * missing if this is the first page.
      *
      * @param elements for a stream, see {@link StreamEdits#load}
      */
@@ -95,9 +101,10 @@ public final class RedisEdits {
     }
 
     /**
-     * Returns false if the key must be copied again.
+     * Adds the commands for one change. Returns false if no commands can repeat the change, so that the whole key must
+     * be copied again.
      *
-     * @param laterMetadata that of the change, or else of the next change that has any
+     * @param laterMetadata the metadata in this change or, if it has none, in the next change that has metadata
      */
     private boolean translate(Event change, ByteString laterMetadata) {
         switch (change.getKind()) {
@@ -118,14 +125,14 @@ public final class RedisEdits {
     private boolean translateRows(Event change, ByteString laterMetadata) {
         var type = change.getType();
         switch (type) {
-            // The chunk with the last byte of a string always exists, so the length follows.
+            // The chunk with the last byte of a string always exists, so SETRANGE also produces the right length.
             case VALUE_TYPE_STRING ->
                 change.getFieldsList()
                         .forEach(chunk -> commands.add(
                                 Element.of("SETRANGE", key, Chunks.offsetOf(chunk.getName()), chunk.getValue())));
             case VALUE_TYPE_HASH -> changeHash(change);
             case VALUE_TYPE_SET -> changeElements(change, "SREM");
-            // Deleted ranges are rows of the index by score.
+            // Deleted ranges can be ignored: they cover only rows of the index by score.
             case VALUE_TYPE_SORTED_SET -> changeElements(change, "ZREM");
             case VALUE_TYPE_ARRAY -> changeArray(change);
             case VALUE_TYPE_LIST -> {
@@ -140,7 +147,10 @@ public final class RedisEdits {
         return true;
     }
 
-    /** Removals come last, because Redis deletes a key that is empty for a moment. */
+    /**
+     * Adds the commands for written elements, and then the command {@code removal} for removed elements. In the
+     * opposite order the collection could be empty for a moment, and Redis would delete the key.
+     */
     private void changeElements(Event change, String removal) {
         var elements = elementsOf(change);
         var written = elements.stream()
@@ -166,7 +176,10 @@ public final class RedisEdits {
                 .build());
     }
 
-    /** HSET and HDEL remove the expiry time of a field. A change that writes a value also has the time that it keeps. */
+    /**
+     * In Redis, HSET and HDEL clear the expiry time of a field. A change that writes a field's value repeats the expiry
+     * time that the field keeps, so the time is set again after HSET.
+     */
     private void changeHash(Event change) {
         changeElements(change, "HDEL");
         var withoutTime = elementsOf(change).stream().map(HashField::getName).collect(Collectors.toSet());
@@ -201,7 +214,10 @@ public final class RedisEdits {
 
     // ---- lists: see ListValue for their rows and metadata -------------------------------------------------------
 
-    /** The rows of LINSERT and LREM do not show an index, so these commands are not translated. */
+    /**
+     * Translates a change of a list, or returns false if it cannot. LINSERT and LREM, for example, are not translated,
+     * because their rows do not reveal the index of the affected items.
+     */
     private boolean changeList(Event change) {
         var rows = change.getFieldsList();
         var items = Lists.transform(rows, row -> Element.of(row.getValue()));

@@ -10,9 +10,9 @@ import java.util.LinkedHashMap;
  * this history EXEC could not tell that a key which was missing at WATCH has been created and removed since.
  *
  * <p>The history is only in memory, and has one capacity for the node. Each partition has a <em>floor</em>: the highest
- * version whose removal may be unknown, because it happened under an earlier primary or was evicted. A WATCH from before
- * the floor counts as violated. So lost history, like a hash collision, can abort a transaction needlessly, but can never
- * let one commit.
+ * version whose removal may be unknown, because it happened under an earlier primary or was evicted. A WATCH from
+ * before the floor counts as violated. So lost history, like a hash collision, can abort a transaction needlessly, but
+ * can never let a transaction commit that should have been aborted.
  *
  * <p>Thread-safe.
  */
@@ -20,14 +20,17 @@ public final class RemovalHistory {
     /** The heap that one removal takes, in bytes. */
     private static final int REMOVAL_BYTES = 96;
 
-    /** Takes 24 MB, and covers 25 s at 10,000 removals a second. A transaction usually takes milliseconds. */
+    /**
+     * The maximum number of removals to remember. They take 24 MB, and cover 25 s at 10,000 removals a second, while a
+     * transaction usually takes milliseconds.
+     */
     private static final int MAX_REMOVALS = 250_000;
 
     /**
      * The removal of a key, or of any keys of a bucket.
      *
      * @param fingerprint identifies the key or the bucket
-     * @param version at least that of each removed value
+     * @param version an upper bound for the versions of the removed values
      */
     record Removal(long fingerprint, long version) {
         static Removal ofKey(ByteString key, long version) {
@@ -49,7 +52,10 @@ public final class RemovalHistory {
 
     private final long capacity;
 
-    /** The version of the last removed value, with the oldest removal first. Guarded by {@code this}. */
+    /**
+     * For each key or bucket, the highest version that was removed from it. The oldest removal comes first. Guarded by
+     * {@code this}.
+     */
     private final LinkedHashMap<Id, Long> versions = new LinkedHashMap<>();
 
     /** @param maxBytes the most heap that the history may take */
@@ -63,9 +69,10 @@ public final class RemovalHistory {
     }
 
     /**
-     * Begins the history of a new primary. It needs no closing: its removals are evicted like all others.
+     * Begins the history of a new primary. The result need not be closed: its removals are eventually evicted like all
+     * others.
      *
-     * @param revision the partition's current one
+     * @param revision the partition's current revision, which becomes the floor
      */
     OfPartition begin(long revision) {
         return new OfPartition(revision);
@@ -77,7 +84,10 @@ public final class RemovalHistory {
 
     /** The removals of one {@link Evaluator}. */
     final class OfPartition {
-        /** Never above the partition's revision, so that a new WATCH is never from before it. Guarded by the history. */
+        /**
+         * Values up to this version may have been removed without a record here. Invariant: the floor is at most the
+         * partition's revision, so a new WATCH is never below it. Guarded by the enclosing history's lock.
+         */
         private long floor;
 
         private OfPartition(long floor) {
@@ -108,7 +118,10 @@ public final class RemovalHistory {
             }
         }
 
-        /** False only if no value of the key that was written after this revision has been removed. */
+        /**
+         * Whether a value that was written to the key after {@code afterRevision} may have been removed. False
+         * positives are possible, but false negatives are not.
+         */
         boolean mayHaveRemoved(ByteString key, long afterRevision) {
             var ofKey = new Id(this, fingerprintOf(key));
             var ofBucket = new Id(this, KeyHash.bucketOf(key.toByteArray()));

@@ -28,10 +28,13 @@ public final class RowBatch implements RowLayout.Writer {
     private final TreeMap<byte[], byte[]> rows = new TreeMap<>(ORDER);
     private final TreeMap<byte[], byte[]> deletedRanges = new TreeMap<>(ORDER);
 
-    /** The writes since the savepoint; null if there is none. */
+    /** The undo log of the writes since the savepoint; null if no savepoint has been set. */
     private List<Undo> undo;
 
-    /** Disjoint ranges, from the key (inclusive) to the value (exclusive). Delete them before writing the rows. */
+    /**
+     * The deleted ranges, which are disjoint: each map entry is a range from its key (inclusive) to its value
+     * (exclusive). The caller must apply these deletions before it writes the {@link #rows()}.
+     */
     public NavigableMap<byte[], byte[]> deletedRanges() {
         return Collections.unmodifiableNavigableMap(deletedRanges);
     }
@@ -125,7 +128,10 @@ public final class RowBatch implements RowLayout.Writer {
         };
     }
 
-    /** The parts of a range that are outside the deleted ranges, so that the size of those does not matter. */
+    /**
+     * The parts of a range that are outside the deleted ranges. Reading only these parts from the base avoids iterating
+     * over deleted rows, however many there are.
+     */
     private List<Map.Entry<byte[], byte[]>> undeleted(byte[] from, byte[] to) {
         var ranges = new ArrayList<Map.Entry<byte[], byte[]>>(1);
         var before = deletedRanges.floorEntry(from);

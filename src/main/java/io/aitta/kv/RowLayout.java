@@ -21,17 +21,17 @@ import java.util.function.BiConsumer;
  * How a partition's state is laid out in sorted rows, and which rows a change writes. A row's key starts with one byte
  * for its bucket ({@link KeyHash}), so that a split moves no rows, and one for its type:
  *
- * <pre>
- *   bucket 1 client-id slot      StoredSession: some outcomes of a session, in the partition's first bucket
- *   bucket 2 key name            StoredField: an element of a collection or a chunk of a string, see FieldKey
- *   bucket 3 key                 StoredValue: a small string, or the header of a collection or of a string in Chunks
- *   bucket 4 time key            empty: the expiry index
- *   0      5 key                 StoredValue: a copy of the key's row of type 3, if there is an OrderedIndex
+ * <pre> bucket 1 client-id slot      StoredSession: some outcomes of a write session, in the partition's first bucket
+ * bucket 2 key name            StoredField: an element of a collection or a chunk of a string, see FieldKey bucket 3
+ * key                 StoredValue: a small string, or the header of a collection or of a string in Chunks bucket 4 time
+ * key            empty: the expiry index 0      5 key                 StoredValue: a copy of the key's row of type 3,
+ * if there is an OrderedIndex
  * </pre>
  *
  * A small collection has no rows of type 2, because its header holds them: see {@link PackedRows}.
  *
- * <p>A session's slot has four bytes and a time, in milliseconds, has eight; both are big-endian.
+ * <p>The {@code slot} numbers the rows of one session, and is not a hash slot. It has four bytes. The {@code time}, in
+ * Unix milliseconds, has eight. Both are big-endian.
  *
  * <p>{@link #rowsOf} is all that a replica does to apply a log entry. It reads nothing and cannot fail.
  */
@@ -42,10 +42,10 @@ public final class RowLayout {
     public static final byte EXPIRY = 4;
     public static final byte ORDERED = 5;
 
-    /** The length of the bucket and the type. */
+    /** The length of the prefix of every row key: one byte for the bucket and one for the row type. */
     public static final int PREFIX_BYTES = 2;
 
-    /** Merges the rows of one type from several buckets. */
+    /** Compares row keys without their bucket and type, to merge the rows of one type from several buckets. */
     public static final Comparator<byte[]> ORDER_ACROSS_BUCKETS =
             (a, b) -> Arrays.compareUnsigned(a, PREFIX_BYTES, a.length, b, PREFIX_BYTES, b.length);
 
@@ -61,7 +61,10 @@ public final class RowLayout {
         void deleteRange(byte[] from, byte[] to);
     }
 
-    /** An entry of the expiry index: the key was written with this {@link Expiry#dueMillis}. It may have another one by now. */
+    /**
+     * An entry of the expiry index, which says that the key was written with this {@link Expiry#dueMillis}. The entry
+     * may be stale: the key may have been deleted or have another expiry time by now.
+     */
     public record ExpiryEntry(long expiresAtMillis, ByteString key) {
         /** @throws IndexOutOfBoundsException if the row key is too short */
         public static ExpiryEntry of(byte[] rowKey) {
@@ -120,7 +123,7 @@ public final class RowLayout {
 
     private static void deleteSpan(Change change, Writer rows) {
         if (deletesAllKeys(change)) {
-            // Everything but the sessions, which come first.
+            // Delete all rows of the partition except the sessions, which sort first.
             var slots = SlotRanges.decode(change.getSlots());
             rows.deleteRange(end(slots.firstBucket(), SESSION), end(slots.lastBucket(), EXPIRY));
         }
@@ -154,7 +157,7 @@ public final class RowLayout {
                 .setType(change.getType())
                 .setFields(change.getFieldCount())
                 .setPackedRows(change.getPackedRows());
-        // The log has the whole string, because watchers get it.
+        // The log entry has the whole string, because watchers get it. A large string is split into chunks here.
         if (change.getKind() == Change.Kind.SET && change.getFieldCount() > 0) {
             Chunks.split(change.getValue(), (name, chunk) -> writeField(key, name, chunk, rows));
             stored.setType(ValueType.VALUE_TYPE_STRING)
@@ -209,7 +212,7 @@ public final class RowLayout {
         return start(bucket, (byte) (type + 1));
     }
 
-    /** The first possible key after this one. */
+    /** The smallest row key that sorts after {@code rowKey}. */
     public static byte[] after(byte[] rowKey) {
         return Arrays.copyOf(rowKey, rowKey.length + 1);
     }
@@ -258,7 +261,7 @@ public final class RowLayout {
         return bytes.putInt(slot).array();
     }
 
-    /** Visits the session rows of a partition with these slots. */
+    /** Visits the rows of all write sessions of the partition that owns these hash slots. */
     public static void visitSessions(RowReader rows, SlotRange slots, BiConsumer<byte[], byte[]> visitor) {
         rows.visit(start(slots.firstBucket(), SESSION), end(slots.firstBucket(), SESSION), (key, row) -> {
             visitor.accept(key, row);
@@ -269,7 +272,7 @@ public final class RowLayout {
     /** Visits the rows of one session. */
     static void visitSession(RowReader rows, int bucket, ByteString clientId, BiConsumer<byte[], byte[]> visitor) {
         rows.visit(session(bucket, clientId, 0), session(bucket, clientId, Integer.MAX_VALUE), (key, row) -> {
-            // The range also has the rows of ids of which one is a prefix of the other.
+            // The range can also contain rows of another client, if one of the two client ids is a prefix of the other.
             if (clientIdOf(key).equals(clientId)) {
                 visitor.accept(key, row);
             }
@@ -299,7 +302,7 @@ public final class RowLayout {
         return rowKey[1];
     }
 
-    /** What follows the bucket and the type, without a copy. */
+    /** The part of a row key after the bucket and the type, as a view. For a value row, this is the client's key. */
     public static ByteString keyIn(byte[] rowKey) {
         return UnsafeByteOperations.unsafeWrap(rowKey, PREFIX_BYTES, rowKey.length - PREFIX_BYTES);
     }

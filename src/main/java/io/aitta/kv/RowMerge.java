@@ -5,7 +5,10 @@ import java.util.Iterator;
 import java.util.Map;
 import java.util.function.BiPredicate;
 
-/** Merges newer rows into one visit of the rows beneath them. Its methods return whether to continue. */
+/**
+ * Merges newer rows, such as buffered writes, into one iteration over stored rows. A newer row replaces the stored row
+ * with the same key, and a tombstone hides it. The methods return whether the iteration should continue.
+ */
 public final class RowMerge {
     private final Iterator<Map.Entry<byte[], byte[]>> written;
     private final boolean reverse;
@@ -22,7 +25,10 @@ public final class RowMerge {
         next = written.hasNext() ? written.next() : null;
     }
 
-    /** The visitor for the rows beneath. */
+    /**
+     * Receives the next stored row, and passes it to the visitor after the newer rows that precede it. Use this method
+     * as the visitor of the iteration over the stored rows.
+     */
     public boolean visitWith(byte[] storedKey, byte[] storedRow) {
         while (next != null && isBefore(next.getKey(), storedKey)) {
             if (!visitNext()) {
@@ -33,7 +39,10 @@ public final class RowMerge {
         return isOverwritten ? visitNext() : visitor.test(storedKey, storedRow);
     }
 
-    /** Visits the newer rows that follow the last one beneath. */
+    /**
+     * Visits the newer rows that follow the last stored row. Call it after the iteration over the stored rows has
+     * finished.
+     */
     public boolean visitRest() {
         while (next != null) {
             if (!visitNext()) {

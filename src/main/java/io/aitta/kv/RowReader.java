@@ -17,7 +17,7 @@ public interface RowReader {
     /**
      * Visits the rows from {@code from} (inclusive) to {@code to} (exclusive), in key order.
      *
-     * @param reverse whether to begin with the last of them
+     * @param reverse whether to begin with the last row of the range
      * @param visitor gets the key and the row, and returns whether to continue
      * @return whether the visitor stopped the iteration
      */
@@ -53,7 +53,10 @@ public interface RowReader {
         }
     }
 
-    /** A row is only on the disk, and this thread has asked not to wait for it. The work can be repeated later. */
+    /**
+     * Thrown if a row is not in memory and the current thread has asked not to wait for the disk. The work can be
+     * repeated later.
+     */
     final class NotCached extends Failure {
         private static final long serialVersionUID = 1L;
 

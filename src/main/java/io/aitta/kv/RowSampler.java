@@ -25,10 +25,10 @@ final class RowSampler {
     /** The number of paths that an attempt follows. */
     private static final int PATHS = 8;
 
-    /** Half of the attempts find a row, so one draw in 256 fails. */
+    /** The number of attempts for one draw. Half of the attempts find a row, so one draw in 256 fails. */
     private static final int ATTEMPTS = 8;
 
-    /** A node of the tree. Both names are those of existing rows. */
+    /** A node of the tree: the rows from {@code first} to {@code last}, both of which exist and are included. */
     private record Range(ByteString first, ByteString last, double weight) {}
 
     private final Elements rows;

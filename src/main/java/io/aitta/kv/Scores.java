@@ -8,12 +8,17 @@ import java.math.MathContext;
 public final class Scores {
     static final int BYTES = Long.BYTES;
 
-    /** A double has at most one decimal form with up to this many digits. */
+    /**
+     * At most one decimal number with up to this many significant digits parses to a given double, so the search for
+     * the shortest form begins here.
+     */
     private static final int EXACT_DIGITS = 15;
 
     private Scores() {}
 
-    /** An unsigned number in the order of the scores. Both zeros have the same. */
+    /**
+     * Maps a score to a number whose unsigned order is the order of the scores. 0.0 and -0.0 map to the same number.
+     */
     static long sortable(double score) {
         long bits = Double.doubleToLongBits(score + 0.0);
         return bits < 0 ? ~bits : bits ^ Long.MIN_VALUE;

@@ -5,7 +5,7 @@ import io.aitta.common.SlotRange;
 /**
  * What a scan or count reads: the keys of a span in the buckets of some slots.
  *
- * @param ordered whether to read them in key order. Otherwise they come by bucket and then by key, which is faster
+ * @param ordered whether to read the keys in key order. Otherwise they come by bucket and then by key, which is faster
  * @param fromRandomKey whether a scan begins at a random key of the first bucket. Only for an unordered scan of all keys
  */
 public record Selection(KeySpan span, SlotRange slots, boolean ordered, boolean fromRandomKey) {
@@ -13,7 +13,7 @@ public record Selection(KeySpan span, SlotRange slots, boolean ordered, boolean 
         this(span, slots, ordered, false);
     }
 
-    /** The keys of a bucket, from a random one on. Needs {@link io.aitta.common.Feature#RANDOM_SEEK}. */
+    /** Selects the keys of a bucket, beginning at a random key. Needs {@link io.aitta.common.Feature#RANDOM_SEEK}. */
     public static Selection fromRandomKeyOf(int bucket) {
         return new Selection(KeySpan.ALL, SlotRange.ofBuckets(bucket, bucket), false, true);
     }

@@ -28,10 +28,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The sessions of one partition, with the outcomes of operations that were applied. Only the primary has it in
- * memory. Each log entry writes one row for each session that it uses, with the new outcomes alone, so a write costs a
- * few bytes however many outcomes are unacknowledged. A row's slot is reused once all its outcomes are acknowledged,
- * which leaves the store neither tombstones nor garbage to compact.
+ * The write sessions of one partition, which deduplicate retries. A session is identified by a client id, and holds the
+ * outcomes of that client's applied operations by sequence number. Only the primary has this table in memory. Each log
+ * entry writes one row for each session that it uses, with the new outcomes alone, so a write costs a few bytes however
+ * many outcomes are unacknowledged. A row's slot (its number within the session, not a hash slot) is reused once all
+ * its outcomes are acknowledged, which leaves the store neither tombstones nor garbage to compact.
  *
  * <p>Guarantee: a stamped operation is never applied twice, even though memory is bounded. An operation
  * that may have been applied and forgotten is rejected ({@link ErrorReason#SESSION_EXPIRED}). Outcomes are
@@ -47,19 +48,20 @@ import java.util.TreeSet;
  *       time at which that session started, and an unknown session that started below the floor is rejected, because it
  *       may be a forgotten one. Sequence numbers cannot show this: they are spread over partitions, so the first
  *       sequence of a new client in a partition may be 1000. Only start times are compared with one another, so the
- *       guarantee does not depend on accurate clocks. Clients get their start time from a node. One that is above the
- *       floor and more than {@link #MAX_AHEAD_MILLIS} in the future is rejected, because it could raise the floor for
- *       all clients. Both rejections name a start time that is accepted.
+ *       guarantee does not depend on accurate clocks. Clients get their start time from a node. A start time that is
+ *       above the floor and more than {@link #MAX_AHEAD_MILLIS} in the future is rejected, because it could raise the
+ *       floor for all clients. Both rejections name a start time that is accepted.
  * </ul>
  *
- * <p>A <em>mailbox</em> is a session whose sequence numbers the primary assigns: it keeps the results of a lane's waiters
- * until the lane has them. It is not evicted to free space while it has any, so a missing mailbox is an empty one.
- * Its outcomes have a limit of their own, or those of a node that has died would evict all other sessions for a day.
+ * <p>A <em>mailbox</em> is a session whose sequence numbers the primary assigns: it keeps the results of a lane's
+ * waiters until the lane has received them. A mailbox is not evicted to free space while it holds results, so a missing
+ * mailbox is equivalent to an empty one. Mailboxes have a size limit of their own. Otherwise the undelivered results of
+ * a node that has died would evict all other sessions for a day.
  *
- * <p>The {@link Limits} bound what the partition stores, and so which retries it recognizes. They do not depend on the heap,
- * which holds only a cache of those rows and is charged to the node. A session may be unloaded once the store has all its
- * updates, and is loaded again by itself when it is used. All sessions are read only by a new primary, and to choose one
- * to forget.
+ * <p>The {@link Limits} bound what the partition stores, and so which retries it recognizes. They do not depend on the
+ * heap, which holds only a cache of those rows and is charged to the node. A session may be unloaded once the store has
+ * all its updates, and is loaded again individually when it is used. All sessions are read at once only when a primary
+ * starts, or when a session to evict must be chosen.
  *
  * <p>Rejections are not remembered and change nothing, so a later attempt may succeed. Not thread-safe.
  */
@@ -84,10 +86,16 @@ public final class SessionTable {
     /** The approximate heap of a client id in {@link #absent}. */
     private static final int ABSENT_HEAP_BYTES = 160;
 
-    /** A table stays loaded if this many of its size fit into the node's share. Unloading it would free next to nothing. */
+    /**
+     * A session table that takes at most the node's share for sessions divided by this number stays loaded even when
+     * memory is short. Unloading it would free next to nothing.
+     */
     private static final int SMALL_TABLES_PER_POOL = 4096;
 
-    /** A larger outcome leaves the memory once the store has its row, and counts as this many bytes. */
+    /**
+     * An outcome above this size is dropped from the heap once the store has its row, and is read from there when
+     * needed. It counts as only this many bytes towards the {@link Limits}.
+     */
     static final int MAX_RESIDENT_BYTES = SizeLimits.BATCH;
 
     /**
@@ -97,10 +105,10 @@ public final class SessionTable {
      * @param sessions maximum number of sessions
      * @param outcomesPerSession maximum unacknowledged outcomes of one session
      * @param outcomesPerRequest maximum operations of one request, whose keys may all be in this partition
-     * @param outcomes maximum outcomes of all sessions, more than one session can have
+     * @param outcomes maximum outcomes of all sessions together; must exceed what a single session can hold
      * @param bytesPerSession maximum bytes of the outcomes of one session
-     * @param bytes the same for all sessions together, more than one session can have. Acknowledged outcomes count
-     *     until their row is free
+     * @param bytes maximum bytes of the outcomes of all sessions together; must exceed what a single session can hold.
+     *     Acknowledged outcomes count until their row is free
      */
     record Limits(
             int sessions,
@@ -126,23 +134,30 @@ public final class SessionTable {
     private final List<SessionUpdate> updates = new ArrayList<>();
     private long floorMillis;
 
-    /** Whether a session was unloaded since the last {@link #loadAll}. If not, the store need not be read. */
+    /**
+     * Whether a session was unloaded since the last {@link #loadAll}. If not, {@link #sessions} is complete and the
+     * store need not be read.
+     */
     private boolean wasUnloaded;
 
     /** The number of sessions that are only in the store. */
     private int unloadedSessions;
 
-    /** No session that is only in the store was last used before this time. */
+    /**
+     * A lower bound for the last-use times of the unloaded sessions, in Unix milliseconds. It tells
+     * {@link #forgetUnused} whether one of them may have expired.
+     */
     private long unloadedSinceMillis = Long.MAX_VALUE;
 
     /**
-     * Clients that are known to have no session. While {@link #wasUnloaded}, it includes every forgotten session whose rows
-     * the store may still have.
+     * The ids of clients that are known to have no session, which saves reading the store. While {@link #wasUnloaded}
+     * is true, the set includes every forgotten session whose rows the store may still have, so that such a session is
+     * not loaded again.
      */
     private Set<ByteString> absent = new HashSet<>();
 
-    // The totals of all sessions, loaded or not. They may be too high until loadAll() counts again, because loading a
-    // session frees its acknowledged rows.
+    // The number and the size of the outcomes of all sessions except mailboxes, loaded or not. These totals may be too
+    // high until loadAll() counts again, because loading a session frees its acknowledged rows.
     private int outcomes;
     private long bytes;
 
@@ -222,12 +237,18 @@ public final class SessionTable {
         outcomeHeapBytes += loaded.outcomeHeapBytes();
     }
 
-    /** A client id from a request is a view of the whole operation, which it would keep alive. */
+    /**
+     * Copies a client id. An id from a request is a view of the whole operation's bytes, which it would keep on the
+     * heap.
+     */
     private static ByteString copyOf(ByteString client) {
         return UnsafeByteOperations.unsafeWrap(client.toByteArray());
     }
 
-    /** Must be called before the first update. The caller must then {@link #close} this. */
+    /**
+     * Charges the loaded sessions to a pool. Must be called before the first update. The caller must then
+     * {@link #close} this table.
+     */
     void chargeTo(HeapPool pool) {
         memory = pool.newCharge();
         charge();
@@ -248,7 +269,7 @@ public final class SessionTable {
      * Unloads the sessions if none was used since the last call. Must not be called before {@link #takeUpdates} has returned
      * all changes.
      *
-     * @param pending the updates that the store has not applied; their sessions stay
+     * @param pending the updates that the store has not applied; their sessions stay loaded
      */
     void unloadIfIdle(Iterable<SessionUpdate> pending) {
         if (!wasUsed) {
@@ -257,7 +278,10 @@ public final class SessionTable {
         wasUsed = false;
     }
 
-    /** Like {@link #unloadIfIdle}, if the sessions of other partitions fill the node's share. So a partition alone always fits. */
+    /**
+     * Unloads the sessions as {@link #unloadIfIdle} does, but only if the sessions of other partitions alone fill the
+     * node's share. So a partition never unloads because of its own size.
+     */
     void unloadIfMemoryIsShort(Iterable<SessionUpdate> pending) {
         var pool = memory.pool();
         if (memory.bytes() > pool.limitBytes() / SMALL_TABLES_PER_POOL
@@ -291,7 +315,7 @@ public final class SessionTable {
         charge();
     }
 
-    /** Adds a session's outcomes to the totals, or with -1 subtracts them. */
+    /** Adds a session's outcomes to the totals if {@code sign} is 1, and subtracts them if it is -1. */
     private void count(Session session, int sign) {
         outcomeHeapBytes += sign * session.outcomeHeapBytes();
         if (!session.isMailbox) {
@@ -301,8 +325,8 @@ public final class SessionTable {
     }
 
     /**
-     * All sessions forgotten so far started before this time; 0 if none was forgotten. Must be stored together with the
-     * rows.
+     * The floor, in Unix milliseconds: all sessions forgotten so far started before this time. 0 if no session was
+     * forgotten. The caller must store it atomically with the session rows.
      */
     long floorMillis() {
         return floorMillis;
@@ -334,13 +358,16 @@ public final class SessionTable {
         return store.parse(StoredSession.parser(), row);
     }
 
-    /** An outcome with its bytes, which may have to be read from the store. */
-    RememberedOutcome whole(ByteString client, RememberedOutcome outcome) {
+    /**
+     * Returns a remembered outcome with its bytes. The bytes of an outcome above {@link #MAX_RESIDENT_BYTES} may have
+     * to be read from the store.
+     */
+    RememberedOutcome withBytes(ByteString client, RememberedOutcome outcome) {
         if (!outcome.hasSlot()) {
             return outcome;
         }
         return row(client, outcome.getSlot()).getOutcomesList().stream()
-                .filter(stored -> Place.of(stored).equals(Place.of(outcome)))
+                .filter(stored -> OutcomeId.of(stored).equals(OutcomeId.of(outcome)))
                 .findAny()
                 .orElseThrow(() -> store.corrupt("a row of a session lacks an outcome"));
     }
@@ -358,7 +385,10 @@ public final class SessionTable {
                 + (hasUpdate ? 0 : UPDATE_OVERHEAD + stamp.getClientId().size());
     }
 
-    /** Expires the sessions that have been idle for {@link #MAX_UNUSED_MILLIS}. Stops at the first one that has not. */
+    /**
+     * Expires the sessions that have been idle for {@link #MAX_UNUSED_MILLIS}. Sessions are checked in the order of
+     * their last use.
+     */
     void forgetUnused(long timestampMillis) {
         if (unloadedSessions > 0 && timestampMillis - unloadedSinceMillis >= MAX_UNUSED_MILLIS) {
             loadAll();
@@ -369,8 +399,9 @@ public final class SessionTable {
     }
 
     /**
-     * The response to an operation that must not be applied: its first outcome if it was applied before, or a
-     * rejection. Empty if the operation must be applied. Its outcome must then be {@link #remember remembered}.
+     * Checks a stamped operation before it is applied. If it must not be applied, returns the serialized outcome to
+     * respond with: the original outcome for a retry, or a rejection. If the result is empty, the caller applies the
+     * operation and must then {@link #remember remember} its outcome.
      */
     Optional<byte[]> respond(SessionStamp stamp, int keysChecksum, long timestampMillis) {
         var rejection = rejectionOf(stamp, timestampMillis);
@@ -381,7 +412,7 @@ public final class SessionTable {
         if (session == null) {
             return Optional.empty();
         }
-        var known = session.outcomes.get(Place.of(stamp));
+        var known = session.outcomes.get(OutcomeId.of(stamp));
         if (known == null) {
             return hasCapacity(session, stamp) ? Optional.empty() : Optional.of(full());
         }
@@ -393,12 +424,13 @@ public final class SessionTable {
                     .toByteArray());
         }
         use(session, stamp, timestampMillis);
-        return Optional.of(whole(session.client, known).getOutcome().toByteArray());
+        return Optional.of(withBytes(session.client, known).getOutcome().toByteArray());
     }
 
     private boolean hasCapacity(Session session, SessionStamp stamp) {
         if (session.rowBytes > limits.bytes && session.rowBytesAfter(stamp.getAcknowledgedBelow()) > limits.bytes) {
-            // The session's rows mix acknowledged and unacknowledged outcomes, and would otherwise grow without bound.
+            // A row is freed only when all its outcomes are acknowledged. Without this check, rows that mix
+            // acknowledged and unacknowledged outcomes could pile up without bound.
             return false;
         }
         var kept = session.keptAfter(stamp.getAcknowledgedBelow());
@@ -419,8 +451,10 @@ public final class SessionTable {
     }
 
     /**
-     * Whether a lane's batch that has no outcome yet may be evaluated. It may if it acknowledges the previous batch, or nothing
-     * at all. Otherwise it is conditional, and the previous batch must have been {@linkplain #markComplete marked} as complete.
+     * Whether a lane's batch that has no outcome yet may be evaluated. That is always the case if its stamp
+     * acknowledges the previous batch, or acknowledges nothing at all. Otherwise the batch is <em>conditional</em>: the
+     * lane sent it before it had the outcomes of the previous batch, which must then have been
+     * {@linkplain #markComplete marked} as complete.
      */
     boolean isInTurn(SessionStamp stamp) {
         if (stamp.getAcknowledgedBelow() == stamp.getSequence() || stamp.getAcknowledgedBelow() == 0) {
@@ -431,8 +465,9 @@ public final class SessionTable {
     }
 
     /**
-     * Notes that the lane will send no operation of a batch again. The batch must have just been {@link #remember remembered}.
-     * The mark is not stored: without it, a conditional batch is rejected, which is always safe.
+     * Marks a batch as complete: all its operations have final outcomes, so the lane will not send any of them again.
+     * The batch must have just been {@link #remember remembered}. The mark is not stored: without it, a conditional
+     * batch is rejected, which is always safe.
      */
     void markComplete(SessionStamp stamp) {
         var session = sessions.get(stamp.getClientId());
@@ -442,9 +477,9 @@ public final class SessionTable {
     }
 
     /**
-     * Keeps the outcome of an operation that was applied. Its session may have been evicted since {@link #respond}, by the
-     * sessions and mailboxes that the same batch has used. It then stays expired: a new session under that id would lack the
-     * earlier outcomes, and apply their operations again.
+     * Keeps the outcome of an operation that was applied. Its session may have been evicted since {@link #respond}, by
+     * the sessions and mailboxes that the same batch has used. The session then stays expired and the outcome is
+     * dropped: a new session under that id would lack the earlier outcomes, and apply their operations again.
      */
     void remember(SessionStamp stamp, int keysChecksum, byte[] outcome, long timestampMillis) {
         if (stamp.getStartedMillis() >= floorMillis || find(stamp.getClientId()) != null) {
@@ -455,7 +490,8 @@ public final class SessionTable {
     /**
      * Puts the result of a waiter into its lane's mailbox.
      *
-     * @param leastSequence where the numbers continue if the mailbox was evicted
+     * @param leastSequence the lowest sequence number to assign, so that the numbering continues if the mailbox was
+     *     evicted
      */
     void deliver(ByteString lane, long leastSequence, int waiter, byte[] outcome, long timestampMillis) {
         var mailbox = find(lane);
@@ -477,7 +513,7 @@ public final class SessionTable {
         var mailbox = find(lane);
         return mailbox == null
                 ? List.of()
-                : mailbox.outcomes.tailMap(new Place(from, 0)).values();
+                : mailbox.outcomes.tailMap(new OutcomeId(from, 0)).values();
     }
 
     void forgetDeliveries(ByteString lane, long below, long timestampMillis) {
@@ -568,8 +604,8 @@ public final class SessionTable {
     }
 
     /**
-     * Suggests the current time as the new start time, not just the floor, so that other partitions accept the client's
-     * next session too.
+     * Rejects a session, and suggests a start time for the client's next session. The suggestion is at least the
+     * current time, not just this partition's floor, so that other partitions accept it too.
      */
     private Optional<Outcome> rejectSession(ErrorReason reason, String message, long timestampMillis) {
         var rejected = RejectedOutcome.newBuilder()
@@ -608,23 +644,26 @@ public final class SessionTable {
     /** The number of a session's outcomes that are remembered, and their bytes. */
     private record Kept(int outcomes, long bytes) {}
 
-    private record Place(long sequence, int item) implements Comparable<Place> {
-        static Place of(SessionStamp stamp) {
-            return new Place(stamp.getSequence(), stamp.getItem());
+    private record OutcomeId(long sequence, int item) implements Comparable<OutcomeId> {
+        static OutcomeId of(SessionStamp stamp) {
+            return new OutcomeId(stamp.getSequence(), stamp.getItem());
         }
 
-        static Place of(RememberedOutcome outcome) {
-            return new Place(outcome.getSequence(), outcome.getItem());
+        static OutcomeId of(RememberedOutcome outcome) {
+            return new OutcomeId(outcome.getSequence(), outcome.getItem());
         }
 
         @Override
-        public int compareTo(Place other) {
+        public int compareTo(OutcomeId other) {
             int bySequence = Long.compare(sequence, other.sequence);
             return bySequence != 0 ? bySequence : Integer.compareUnsigned(item, other.item);
         }
     }
 
-    /** A row in the store. It is free when the client has acknowledged {@code lastSequence}. */
+    /**
+     * One of a session's rows in the store. Its slot becomes free when the client has acknowledged
+     * {@code lastSequence}, the highest sequence number in the row.
+     */
     private record Row(int slot, long lastSequence, long bytes) {}
 
     private static final class Session {
@@ -632,12 +671,15 @@ public final class SessionTable {
                 .thenComparing(session -> session.client, ByteString.unsignedLexicographicalComparator());
 
         final ByteString client;
-        final TreeMap<Place, RememberedOutcome> outcomes = new TreeMap<>();
+        final TreeMap<OutcomeId, RememberedOutcome> outcomes = new TreeMap<>();
         long lastUsedMillis;
         long acknowledgedBelow;
         long startedMillis;
         boolean isMailbox;
-        /** See {@link SessionTable#markComplete}; 0 if no batch was marked since the session was loaded. */
+        /**
+         * The sequence number of the last batch that {@link SessionTable#markComplete} has marked; 0 if no batch was
+         * marked since the session was loaded.
+         */
         long completeSequence;
         /** The size of the session's outcomes in bytes. */
         long bytes;
@@ -669,7 +711,10 @@ public final class SessionTable {
             assignUnwritten(slot);
         }
 
-        /** Replaces the large outcomes of a row by references to it. The others are copied, or they would keep it alive. */
+        /**
+         * Drops the bytes of a row's large outcomes from the heap, keeping only the row's slot. Small outcomes are
+         * copied, because as views they would keep the whole row on the heap.
+         */
         void keepOnDisk(int slot, StoredSession row) {
             for (var outcome : row.getOutcomesList()) {
                 var kept = outcome.getOutcome().size() > MAX_RESIDENT_BYTES
@@ -677,19 +722,20 @@ public final class SessionTable {
                         : outcome.toBuilder()
                                 .setOutcome(
                                         ByteString.copyFrom(outcome.getOutcome().asReadOnlyByteBuffer()));
-                outcomes.replace(Place.of(outcome), kept.build());
+                outcomes.replace(OutcomeId.of(outcome), kept.build());
             }
         }
 
         void add(RememberedOutcome outcome) {
-            outcomes.put(Place.of(outcome), outcome);
+            outcomes.put(OutcomeId.of(outcome), outcome);
             unwritten.add(outcome);
             bytes += sizeOf(outcome);
             rowBytes += sizeOf(outcome);
         }
 
         private void assignUnwritten(int slot) {
-            // A row without outcomes records that a duplicate has used the session. The next update replaces it.
+            // A row without outcomes only records a use of the session, for example by a retry. With -1 it counts as
+            // acknowledged, so the next update reuses its slot.
             long lastSequence = -1;
             long size = 0;
             for (var outcome : unwritten) {
@@ -719,7 +765,7 @@ public final class SessionTable {
                 return kept();
             }
             // Count the removed outcomes rather than the remaining ones, because there are usually few.
-            var going = outcomes.headMap(new Place(below, 0));
+            var going = outcomes.headMap(new OutcomeId(below, 0));
             return new Kept(outcomes.size() - going.size(), bytes - bytesOf(going));
         }
 
@@ -729,7 +775,7 @@ public final class SessionTable {
 
         void acknowledge(long below) {
             acknowledgedBelow = Math.max(acknowledgedBelow, below);
-            var acknowledged = outcomes.headMap(new Place(acknowledgedBelow, 0));
+            var acknowledged = outcomes.headMap(new OutcomeId(acknowledgedBelow, 0));
             bytes -= bytesOf(acknowledged);
             acknowledged.clear();
             while (!rows.isEmpty() && rows.peek().lastSequence < acknowledgedBelow) {
@@ -740,7 +786,7 @@ public final class SessionTable {
             }
         }
 
-        private static long bytesOf(Map<Place, RememberedOutcome> outcomes) {
+        private static long bytesOf(Map<OutcomeId, RememberedOutcome> outcomes) {
             long sum = 0;
             for (RememberedOutcome outcome : outcomes.values()) {
                 sum += sizeOf(outcome);

@@ -7,8 +7,9 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
- * The set type. Members are numbered from 0 without gaps: a removal gives its number to the last member. So a random
- * member is one lookup, exactly uniform and independent of tombstones, and a number can be the cursor of a scan.
+ * The set type. Members are numbered from 0 without gaps: when a member is removed, the last member takes over its
+ * number. So a random member is one lookup, exactly uniform and independent of tombstones, and a number can be the
+ * cursor of a scan.
  *
  * <pre>
  *   'i' number     the member
@@ -44,7 +45,8 @@ public final class SetValue {
 
     /** Visits members in byte order, from {@code first} on. That order is stable while the set changes. */
     public void visit(ByteString first, Predicate<ByteString> visitor) {
-        // A small set may have many tombstones among its member rows, but has none in its index.
+        // Try to read a small set through its 'i' rows, and sort it here. There may be many tombstones among the 'm'
+        // rows, but there are none between the 'i' rows, which have no gaps.
         var few = new TreeSet<>(Elements.ORDER);
         if (size() <= Elements.FEW_ROWS) {
             visitBelow(
@@ -61,7 +63,10 @@ public final class SetValue {
         }
     }
 
-    /** Visits the members below a number, highest first. Numbers only decrease, so a scan in pages misses no member. */
+    /**
+     * Visits the members whose numbers are below {@code number}, the highest first. A member's number can only
+     * decrease, so a scan that descends page by page misses no member.
+     */
     public void visitBelow(long number, Predicate<ByteString> visitor) {
         rows.visit(INDEX, INDEX.concat(encode(number)), true, (name, member) -> visitor.test(member));
     }

@@ -4,7 +4,10 @@ import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import io.aitta.proto.record.v1.Slots;
 
-/** The stored form of a {@link SlotRange}, which the client library uses without the record formats. */
+/**
+ * Converts a {@link SlotRange} to and from its stored form. This is not part of {@code SlotRange}, because the client
+ * library uses that class and does not include the record formats.
+ */
 public final class SlotRanges {
     private SlotRanges() {}
 

@@ -26,7 +26,10 @@ public final class SortedSetValue {
     static final ByteString MEMBER = ByteString.copyFromUtf8("m");
     private static final int HASH_BYTES = Integer.BYTES;
 
-    /** The index rows of more members are deleted as a range, which halves the size of the change. */
+    /**
+     * When more members than this are removed at once, their index rows are deleted as one range, which halves the size
+     * of the logged change.
+     */
     private static final int MANY = 2 * Elements.FEW_ROWS;
 
     public static final Window ALL = Window.between(INDEX, RankTree.NODE);
@@ -43,7 +46,7 @@ public final class SortedSetValue {
             return INDEX.concat(Scores.encode(score)).concat(member);
         }
 
-        /** An unsigned 32-bit number. */
+        /** The hash of the member, an unsigned 32-bit number. Scans visit members in the order of their hashes. */
         public long hash() {
             return hashOf(member);
         }
@@ -69,7 +72,8 @@ public final class SortedSetValue {
 
     /** See {@link Elements#save}. */
     public void save(String event) {
-        // The extents come first, because their reads are not optional.
+        // Shrink the extents before saving the tree. Both read rows, but only the tree can postpone its reads when it
+        // nears the read limit.
         var extents = size() > 0 ? index.shrink() : ByteString.EMPTY;
         rows.setMetadata(ranks.save().encode().concat(extents));
         rows.save(event);
@@ -79,7 +83,7 @@ public final class SortedSetValue {
         return ranks.size();
     }
 
-    /** The number of members of a set with so many rows. */
+    /** The number of members of a sorted set, computed from the row count and the metadata in its header. */
     static long size(long rows, ByteString metadata) {
         return (rows - RankTree.Summary.of(metadata).nodes()) / 2;
     }
@@ -102,7 +106,10 @@ public final class SortedSetValue {
         return INDEX.concat(Elements.bigEndian(Scores.sortable(score) + (isAfter ? 1 : 0), Scores.BYTES));
     }
 
-    /** The members from {@code from} (inclusive) to {@code to} (exclusive). Null is after all members. */
+    /**
+     * The window of the members from {@code from} (inclusive) to {@code to} (exclusive), in lexicographic order. A null
+     * bound stands for the position after all members.
+     */
     public Window byMember(ByteString from, ByteString to) {
         if (size() == 0) {
             return Window.EMPTY;
@@ -116,14 +123,22 @@ public final class SortedSetValue {
         return Window.between(bound.apply(from), bound.apply(to));
     }
 
-    /** Redis does not define such ranges for unequal scores, but they work there if both orders agree. */
+    /**
+     * The index name of the first entry whose member is not below {@code member}, found by a linear search. Redis
+     * leaves lexicographic ranges undefined if the scores differ, but they do work in Redis if the order by score
+     * agrees with the order by member.
+     */
     private ByteString firstNotBefore(ByteString member) {
         var found = new ArrayList<Entry>(1);
         visit(ALL, entry -> Elements.ORDER.compare(entry.member(), member) < 0 || !found.add(entry));
         return found.isEmpty() ? ALL.to() : found.get(0).indexName();
     }
 
-    /** @param first a rank that exists, unless {@code count} is 0 */
+    /**
+     * The window of {@code count} members from a rank on. If {@code reverse}, ranks are counted from the highest score.
+     *
+     * @param first a rank that exists, unless {@code count} is 0
+     */
     public Window byRank(long first, long count, boolean reverse) {
         var all = ALL.directed(reverse);
         return first <= size() / 2 || count == 0
@@ -141,7 +156,10 @@ public final class SortedSetValue {
         ranks.seek(window).visit(index::visit, (name, empty) -> visitor.test(Entry.ofIndex(name)));
     }
 
-    /** Visits the rows of the index from a name on, which may be any bytes. See {@link Entry#ofIndex}. */
+    /**
+     * Visits the index rows whose names are at least {@code from}, which may be any byte string. {@link Entry#ofIndex}
+     * decodes the names.
+     */
     void visitIndex(ByteString from, BiPredicate<ByteString, ByteString> visitor) {
         index.visit(Elements.ORDER.compare(from, INDEX) < 0 ? INDEX : from, RankTree.NODE, false, visitor);
     }

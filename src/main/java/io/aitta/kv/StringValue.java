@@ -22,10 +22,10 @@ public final class StringValue {
     /** The key's row when it was opened. */
     private final StoredValue row;
 
-    /** Null unless the stored string is chunked. */
+    /** The stored chunks; null unless the stored string is chunked. */
     private final Elements stored;
 
-    /** The stored chunks that have been read, by index; empty where there is none. */
+    /** The stored chunks that have been read so far, by index. The value is empty for a chunk that does not exist. */
     private final Map<Integer, Optional<ByteString>> loaded = new HashMap<>();
 
     private final Map<Integer, ByteString> written = new TreeMap<>();
@@ -58,7 +58,10 @@ public final class StringValue {
         return length;
     }
 
-    /** A copy of the bytes from {@code from} to {@code to} (exclusive). Those beyond the end are zero. */
+    /**
+     * A copy of the bytes from {@code from} to {@code to} (exclusive). Positions beyond the end of the string read as
+     * zero.
+     */
     public ByteString read(int from, int to) {
         int first = from / Chunks.BYTES;
         int end = Chunks.count(Math.min(to, length));
@@ -92,7 +95,8 @@ public final class StringValue {
     /**
      * Overwrites or adds bytes. The caller limits the resulting length.
      *
-     * @param offset a gap before it reads as zero bytes. At most the length if there are no bytes
+     * @param offset where the bytes go. A gap between the end of the string and the offset reads as zero bytes. If
+     *     {@code bytes} is empty, the offset must not exceed the length
      */
     public void write(int offset, ByteString bytes) {
         keys.checkTime();

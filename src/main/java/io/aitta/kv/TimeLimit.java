@@ -18,7 +18,10 @@ public record TimeLimit(long nanos, LongSupplier clock) {
     /** No script runs longer than this many times the limit. */
     public static final int MAX_SCRIPT_FACTOR = 12;
 
-    /** By default a row earns a millisecond: several times what a script needs to find a key and change it. */
+    /**
+     * Changing this many rows earns a script the time limit once more. With the default limit, that is a millisecond
+     * for each row: several times what a script needs to find a key and change it.
+     */
     private static final int ROWS_PER_LIMIT = 5_000;
 
     /** The extra time of a script that has changed this many different rows, in nanoseconds. */
@@ -26,7 +29,10 @@ public record TimeLimit(long nanos, LongSupplier clock) {
         return nanos / ROWS_PER_LIMIT * Math.min(rows, (MAX_SCRIPT_FACTOR - 1L) * ROWS_PER_LIMIT);
     }
 
-    /** Aborts an operation that has exceeded this limit, and the extra time that its scripts have earned. */
+    /**
+     * The exception that aborts an operation which has exceeded this limit plus the extra time that its scripts have
+     * earned.
+     */
     RuntimeException exceeded(long earnedNanos) {
         long earnedMillis = earnedNanos / 1_000_000;
         String earned = earnedMillis == 0 ? "" : " and the " + earnedMillis + " ms that its changes had earned";

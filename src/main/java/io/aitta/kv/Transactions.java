@@ -13,8 +13,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A transaction of the gRPC API runs first its comparisons, then its operations. Each sees the earlier ones, and all
- * have the same version. If one of them is rejected, the whole transaction is.
+ * A transaction of the gRPC API runs first its comparisons, then its operations. Each operation sees the writes of the
+ * earlier ones, and all written keys get the same version. If one operation is rejected, the whole transaction is
+ * rejected.
  */
 final class Transactions {
     static final GrpcWrite<TransactionRequest> WRITE = new GrpcWrite<>(

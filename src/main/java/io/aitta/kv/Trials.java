@@ -19,16 +19,22 @@ import java.util.function.LongSupplier;
  *
  * @param applied the state of the replica
  * @param announcesExpired see {@link Evaluator#announcingExpired}
- * @param nowMillis the time by which keys expire
+ * @param nowMillis the current time in Unix milliseconds, which decides whether keys have expired
  * @param nanos a monotonic clock
  */
 public record Trials(ApplyStateRecord applied, boolean announcesExpired, long nowMillis, LongSupplier nanos) {
     private static final long COMMAND_NANOS = 1_000_000_000;
 
-    /** Shorter, because a script may loop for ever on an invented row. */
+    /**
+     * The time limit for the trial of a script. It is shorter than {@link #COMMAND_NANOS}, because a script may loop
+     * for ever on an invented row.
+     */
     private static final long SCRIPT_NANOS = 100_000_000;
 
-    /** Always exhausted, so that trials take nothing from the large requests that really run. */
+    /**
+     * A pool that is always exhausted. A trial that needs more than a small request therefore ends, instead of taking
+     * memory from real requests.
+     */
     private static final WorkMemory NO_MEMORY = new WorkMemory(0);
 
     static {
@@ -48,7 +54,8 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
             if (readsOnlyValues(get)) {
                 ofValues.add(get);
             } else {
-                // A range is read by one thread in any case, so a lone read would only read it twice.
+                // A range is iterated sequentially, so loading it ahead helps only in parallel with other reads. For a
+                // single read, the trial stops at the first range, which would otherwise just be read twice.
                 trials.add(rows -> read(get, gets.size() > 1 ? rows : withoutRanges(rows)));
             }
         }
@@ -108,7 +115,8 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
         try {
             attempt.run();
         } catch (Rejected | RuntimeException ended) {
-            // Invented rows can cause any failure. The request itself meets the real ones, and reports them.
+            // Invented rows can cause any failure. A real failure will happen again when the request itself runs, and
+            // is reported then.
         }
     }
 

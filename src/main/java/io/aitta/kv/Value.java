@@ -7,7 +7,7 @@ import java.util.OptionalLong;
 /**
  * The value of a key, or the header of its collection, whose rows are read separately.
  *
- * @param bytes 0 to the table's limit, or a collection's metadata; must not be modified
+ * @param bytes the string, from empty up to the table's size limit, or a collection's metadata; must not be modified
  * @param version the revision of the partition in which the key was last written, above 0
  * @param expiresAtMillis wall-clock time from which the key counts as missing; 0 means never
  * @param fields number of rows of the collection; 0 for a string. Only {@code ReplicaStore.View.everything} returns
@@ -31,8 +31,8 @@ public record Value(byte[] bytes, long version, long expiresAtMillis, long field
      * The remaining time to live that a client gets for a value.
      *
      * @param expiresAtMillis 0 or {@link Long#MAX_VALUE}: never
-     * @return at least 1, even if it has expired since, because the value was there when it was read; empty if it never
-     *     expires
+     * @return at least 1, even if the value has expired since, because it existed when it was read; empty if the value
+     *     never expires
      */
     public static OptionalLong remainingMillis(long expiresAtMillis, long nowMillis) {
         if (expiresAtMillis == 0 || expiresAtMillis == Long.MAX_VALUE) {

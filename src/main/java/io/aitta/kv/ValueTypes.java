@@ -7,7 +7,7 @@ import io.aitta.proto.v1.ValueType;
 import java.util.EnumSet;
 import java.util.Optional;
 
-/** What code that handles values of any type needs to know about each. */
+/** The type, the type name and the length of a stored value, for code that handles values of all types. */
 public final class ValueTypes {
     private ValueTypes() {}
 
@@ -37,8 +37,8 @@ public final class ValueTypes {
     }
 
     /**
-     * The number of elements of a collection. Sets and sorted sets also have an index row for each. The fields of a hash
-     * count until they are removed, even if they have expired.
+     * The number of elements of a collection. This differs from the number of rows: sets and sorted sets, for example,
+     * have two rows for each member. The fields of a hash count until they are removed, even if they have expired.
      */
     public static long length(Value header) {
         return switch (header.type()) {

@@ -19,33 +19,45 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
- * The blocked commands of a partition, at its primary. They are soft state, which ends with the {@link Evaluator}: their
- * lanes then see a new <em>epoch</em>, and register them again. Not thread-safe.
+ * The blocked commands (<em>waiters</em>) of a partition, at its primary. Each node registers its waiters through its
+ * <em>lane</em>, which is its queue of writes for the partition. Waiters are soft state, which is lost with the
+ * {@link Evaluator}. The primary assigns a new <em>lane epoch</em> to each lane that it does not know, and a lane that
+ * sees its epoch change registers its waiters again. Not thread-safe.
  *
- * <p>An element that is popped for a dead node is lost. So a waiter of another node takes an element only if its lane was
- * heard from within {@link #FRESH_MILLIS}. Otherwise the primary <em>asks</em> the lane: it responds to the lane's poll,
- * which a living node answers with its next poll. Until then the waiter's queue is <em>held</em>, so that the waiter keeps
- * its turn. A lane that does not answer within {@link #ASK_TIMEOUT_MILLIS} is forgotten, and the next waiter is served.
+ * <p>An element that is popped for a dead node is lost. So a waiter of another node takes an element only if its lane
+ * was heard from within {@link #FRESH_MILLIS}. Otherwise the primary <em>asks</em> the lane, as a liveness check: it
+ * responds to the lane's poll, which a living node answers with its next poll. Until then the waiter's queue is
+ * <em>held</em>, so that the waiter keeps its turn. A lane that does not answer within {@link #ASK_TIMEOUT_MILLIS} is
+ * forgotten, and the next waiter is served.
  */
 final class Waiters {
-    /** A lane that was heard from this recently is not asked. A busy lane is heard from in almost every entry. */
+    /**
+     * A lane that was heard from this recently needs no liveness check. A busy lane is heard from in almost every
+     * entry.
+     */
     static final long FRESH_MILLIS = 5;
 
-    /** Covers a commit and a round trip between continents. A slower lane loses nothing: it registers again. */
+    /**
+     * The timeout of a liveness check. It covers a commit and a round trip between continents. A slower lane is
+     * forgotten, but loses nothing: it registers its waiters again.
+     */
     static final long ASK_TIMEOUT_MILLIS = 500;
 
     private static final int BYTES_PER_KEY = 256;
 
     private static final Set<String> POP_EVENTS = Set.of("lpop", "rpop", "zpopmin", "zpopmax");
 
-    /** The events of a stream that can end a wait. The others include those that waiters cause themselves. */
+    /**
+     * The stream events that can unblock a waiter. Other events are ignored, in particular the events that waiters
+     * cause themselves, such as the creation of a consumer.
+     */
     private static final Set<String> STREAM_EVENTS =
             Set.of("xadd", "xgroup-setid", "xgroup-destroy", "rename_to", "copy_to", "restore");
 
     private static final Comparator<Waiter> OLDEST_FIRST =
             Comparator.comparingLong(Waiter::since).thenComparingLong(Waiter::arrival);
 
-    /** The waiters of one node. */
+    /** The primary's record of one node's lane: its waiters by id, its lane epoch, and its liveness. */
     static final class Lane {
         final ByteString id;
         final String node;
@@ -55,16 +67,21 @@ final class Waiters {
         /** When the lane's last poll, registration or cancellation was evaluated, by the primary's wall clock. */
         long heardMillis;
 
-        /** Whether the primary waits for a sign of life from the lane. */
+        /** Whether a liveness check is in progress: the primary is waiting for the lane's next message. */
         boolean isAsked;
 
-        /** How long the lane has been asked, in milliseconds, as counted by {@link Waiters#countSilence}. */
+        /**
+         * How long the current liveness check has lasted, in milliseconds, as counted by {@link Waiters#countSilence}.
+         */
         long silentMillis;
 
-        /** The deliveries below this one have reached the node. */
+        /** The lane has acknowledged all results in its mailbox whose sequence numbers are below this number. */
         long deliveredBelow;
 
-        /** The epoch that the lane's unanswered poll expects; negative if there is no such poll. */
+        /**
+         * The lane epoch that the lane sent with its outstanding poll; negative if no poll is outstanding. If it
+         * differs from {@link #epoch}, the poll gets a response at once, so that the lane registers its waiters again.
+         */
         long polledEpoch = -1;
 
         Lane(ByteString id, String node, long epoch) {
@@ -74,7 +91,12 @@ final class Waiters {
         }
     }
 
-    /** @param since the position in the log at which it began to wait, perhaps at an earlier primary */
+    /**
+     * A blocked command. Waiters are served in the order of {@code since}, and then of their {@code arrival} at this
+     * primary.
+     *
+     * @param since the position in the log at which the command began to wait, perhaps at an earlier primary
+     */
     record Waiter(Lane lane, int id, Operation operation, Blocking blocking, long since, long arrival) {
         long bytes() {
             return operation.getSerializedSize()
@@ -82,7 +104,10 @@ final class Waiters {
         }
     }
 
-    /** Waiters that compete for the same elements of a key: if the oldest finds nothing, neither would the others. */
+    /**
+     * Waiters that compete for the same elements of a key. If the oldest waiter of a queue finds nothing, the others
+     * need not be tried.
+     */
     private static final class Queue {
         final ByteString key;
         final TreeSet<Waiter> waiters = new TreeSet<>(OLDEST_FIRST);
@@ -90,14 +115,17 @@ final class Waiters {
         /** Whether a waiter was served since the queue last ran out of elements. */
         boolean hasBacklog;
 
-        /** How many waiters are served without asking their lanes, because their elements are about to be discarded. */
+        /**
+         * How many more waiters are served without a liveness check, because an operation is about to discard their
+         * elements: see {@link Waiters#preempt}.
+         */
         int urgentWaiters;
 
         Queue(ByteString key) {
             this.key = key;
         }
 
-        boolean mayBeEndedBy(Change change) {
+        boolean mayBeUnblockedBy(Change change) {
             var blocking = waiters.first().blocking();
             boolean isStream = blocking.type() == ValueType.VALUE_TYPE_STREAM;
             if (change.getKind() == Change.Kind.FIELDS_CHANGED && change.getType() == blocking.type()) {
@@ -113,22 +141,36 @@ final class Waiters {
 
     private final Map<ByteString, Lane> lanes = new LinkedHashMap<>();
 
-    /** By key, and then by {@link #rivalsOf}. */
+    /**
+     * The queues by key, and then by {@link #queueIdOf}, which is equal for waiters that compete for the same elements.
+     */
     private final Map<ByteString, Map<Object, Queue>> queues = new LinkedHashMap<>();
 
-    /** The queues whose keys have changed since their oldest waiter found nothing. */
+    /**
+     * The queues whose oldest waiter should be tried again, because the key has changed since that waiter found
+     * nothing.
+     */
     private final Set<Queue> ready = new LinkedHashSet<>();
 
-    /** The queues that have an element for their oldest waiter, whose lane was asked. None of them is {@link #ready}. */
+    /**
+     * The queues that have an element for their oldest waiter, but wait for the liveness check of that waiter's lane.
+     * Disjoint from {@link #ready}.
+     */
     private final Set<Queue> held = new LinkedHashSet<>();
 
-    /** Whether an asked lane has answered, or a held queue has lost a waiter, since the last {@link #resumeQueues}. */
+    /**
+     * Whether a held queue may be able to continue: since the last {@link #resumeQueues}, a lane has passed its
+     * liveness check or a held queue has lost a waiter.
+     */
     private boolean mayResume;
 
     private long arrivals;
     private HeapPool.Charge memory = new HeapPool(Long.MAX_VALUE).newCharge();
 
-    /** Must be called before the first waiter is added. The caller must then {@link #close} this. */
+    /**
+     * Charges the waiters to a pool. Must be called before the first waiter is added. The caller must {@link #close}
+     * this object to release the charge.
+     */
     void chargeTo(HeapPool pool) {
         memory = pool.newCharge();
     }
@@ -142,9 +184,9 @@ final class Waiters {
     }
 
     /**
-     * Notes a message from a lane, and returns the lane.
+     * Records that a message from a lane has arrived, which ends any liveness check, and returns the lane.
      *
-     * @param epoch that of the lane if it is new here
+     * @param epoch the lane epoch to assign if this primary does not know the lane yet
      */
     Lane heardFrom(Wait wait, long epoch, long nowMillis) {
         var lane = lanes.get(wait.getLane());
@@ -174,7 +216,10 @@ final class Waiters {
         return lanes.values().stream().anyMatch(lane -> lane.isAsked);
     }
 
-    /** Adds to the time for which the asked lanes have been silent, and forgets those that have run out of it. */
+    /**
+     * Adds {@code millis} to the duration of each liveness check in progress, and forgets the lanes whose check has
+     * timed out.
+     */
     void countSilence(long millis) {
         lanes.values().stream().filter(lane -> lane.isAsked).forEach(lane -> lane.silentMillis += millis);
         removeIf(lane -> lane.silentMillis > ASK_TIMEOUT_MILLIS);
@@ -191,18 +236,18 @@ final class Waiters {
         memory.set(memory.bytes() + waiter.bytes());
         for (var key : blocking.keys()) {
             queues.computeIfAbsent(key, absent -> new LinkedHashMap<>(2))
-                    .computeIfAbsent(rivalsOf(waiter), absent -> new Queue(key))
+                    .computeIfAbsent(queueIdOf(waiter), absent -> new Queue(key))
                     .waiters
                     .add(waiter);
         }
     }
 
-    private static Object rivalsOf(Waiter waiter) {
+    private static Object queueIdOf(Waiter waiter) {
         var blocking = waiter.blocking();
-        return blocking.group().isPresent() ? rivalsOf(blocking) : waiter.arrival();
+        return blocking.group().isPresent() ? queueIdOf(blocking) : waiter.arrival();
     }
 
-    private static Object rivalsOf(Blocking blocking) {
+    private static Object queueIdOf(Blocking blocking) {
         return List.of(blocking.type(), blocking.group());
     }
 
@@ -211,11 +256,11 @@ final class Waiters {
         memory.set(memory.bytes() - waiter.bytes());
         for (var key : new LinkedHashSet<>(waiter.blocking().keys())) {
             var ofKey = queues.get(key);
-            var queue = ofKey.get(rivalsOf(waiter));
+            var queue = ofKey.get(queueIdOf(waiter));
             queue.waiters.remove(waiter);
             mayResume |= held.contains(queue);
             if (queue.waiters.isEmpty()) {
-                ofKey.remove(rivalsOf(waiter));
+                ofKey.remove(queueIdOf(waiter));
                 ready.remove(queue);
                 held.remove(queue);
             }
@@ -232,7 +277,7 @@ final class Waiters {
         }
         for (var change : changes) {
             for (var queue : queuesOf(change)) {
-                if (held.remove(queue) || queue.mayBeEndedBy(change)) {
+                if (held.remove(queue) || queue.mayBeUnblockedBy(change)) {
                     ready.add(queue);
                 }
             }
@@ -276,8 +321,9 @@ final class Waiters {
     // ---- asking lanes -------------------------------------------------------------------------------------------
 
     /**
-     * Asks the lane of the {@link #next} waiter, which has found an element, and holds its queue. If the queue has had
-     * several elements, all stale lanes are asked at once, or waiters on many nodes would each take a round trip in turn.
+     * Called when the {@link #next} waiter has found an element. If the waiter's lane is stale, starts a liveness check
+     * and holds the queue. If the queue has had several elements, all stale lanes are checked at once. Otherwise
+     * waiters on many nodes would each need a round trip, one after the other.
      *
      * @param isStale whether a lane must be asked before an element is popped for it
      * @return false if the waiter may take the element now
@@ -297,7 +343,10 @@ final class Waiters {
         return true;
     }
 
-    /** Makes the held queues ready whose oldest waiter's lane is not asked any more. */
+    /**
+     * Moves each held queue to {@link #ready} if the lane of its oldest waiter has no liveness check in progress any
+     * more.
+     */
     void resumeQueues() {
         if (mayResume) {
             mayResume = false;
@@ -307,12 +356,13 @@ final class Waiters {
     }
 
     /**
-     * Whether a blocking command has taken the last element of a key that is held for an older waiter. It must then wait
-     * its turn. Otherwise a client that releases a semaphore and at once acquires it again would starve the other nodes.
-     * A command with several keys or a short timeout keeps the element, because waiting could make it miss others.
+     * Whether a blocking command has taken the last element of a key that is held for an older waiter. The command must
+     * then be rolled back and wait its turn. Otherwise a client that releases a semaphore and at once acquires it again
+     * would starve the other nodes. A command with several keys or a short timeout keeps the element, because waiting
+     * could make it miss the elements of its other keys, or time out.
      *
      * @param since see {@link Waiter#since}
-     * @param changes those of the command
+     * @param changes the changes that the command has made
      */
     boolean isOutOfTurn(Blocking command, long since, List<Change> changes) {
         boolean mayWait = command.timeoutMillis() == 0 || command.timeoutMillis() > ASK_TIMEOUT_MILLIS;
@@ -320,7 +370,7 @@ final class Waiters {
             return false;
         }
         var key = command.keys().get(0);
-        var queue = queues.getOrDefault(key, Map.of()).get(rivalsOf(command));
+        var queue = queues.getOrDefault(key, Map.of()).get(queueIdOf(command));
         return held.contains(queue)
                 && queue.waiters.first().since() <= since
                 && changes.stream()
@@ -329,10 +379,12 @@ final class Waiters {
     }
 
     /**
-     * Makes the held queues ready whose elements an operation discards, to be served without asking. In Redis the waiters
-     * would have had these elements already, so a signal such as RPUSH followed by DEL or LTRIM must still reach them.
+     * If an operation's changes discard elements that are held for waiters, makes those queues ready, to be served
+     * without a liveness check. In Redis the waiters would have had these elements already, so a signal such as RPUSH
+     * followed by DEL or LTRIM must still reach them.
      *
-     * @return whether there are such queues. The caller must then undo the operation, and repeat it after serving them
+     * @return whether there are such queues. The caller must then undo the operation, and repeat it after serving the
+     *     waiters
      */
     boolean preempt(List<Change> changes) {
         boolean hasPreempted = false;
@@ -340,7 +392,8 @@ final class Waiters {
             var change = changes.get(i);
             for (var queue : queuesOf(change)) {
                 if (discards(change, queue.key) && held.remove(queue)) {
-                    // A trim is repeated after each waiter, so that no more elements are at risk than it would discard.
+                    // For LTRIM, serve one waiter and then run the trim again. So only the elements that the trim would
+                    // really discard are popped without a liveness check.
                     queue.urgentWaiters = change.getKind() == Change.Kind.FIELDS_CHANGED ? 1 : queue.waiters.size();
                     ready.add(queue);
                     hasPreempted = true;

@@ -5,8 +5,9 @@ import java.util.ArrayList;
 import java.util.function.BiPredicate;
 
 /**
- * Consecutive elements of a list or sorted set: of the rows named {@code from} to {@code to} (exclusive), taken in one
- * direction, at most {@code limit} after the first {@code offset}.
+ * Consecutive elements of a list or sorted set. The window covers the rows named {@code from} to {@code to}
+ * (exclusive), in descending order if {@code reverse}. It skips the first {@code offset} of these rows, and then takes
+ * at most {@code limit}.
  */
 public record Window(ByteString from, ByteString to, boolean reverse, long offset, long limit) {
     public static final Window EMPTY =
@@ -46,7 +47,10 @@ public record Window(ByteString from, ByteString to, boolean reverse, long offse
         });
     }
 
-    /** The name at an index among the {@code size} rows of this window. It walks there from the nearer end. */
+    /**
+     * The name of the row at {@code index} in this window, which has {@code size} rows. The search walks from the
+     * nearer end.
+     */
     ByteString nameAt(Rows rows, long index, long size) {
         long fromEnd = size - 1 - index;
         var found = new ArrayList<ByteString>(1);

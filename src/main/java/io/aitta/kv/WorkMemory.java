@@ -1,11 +1,12 @@
 package io.aitta.kv;
 
 /**
- * Limits the memory of the large reads, or of the large writes, that a node has in progress. Their requests may be small,
- * so the clients' memory budget does not cover this. One alone always fits. Thread-safe.
+ * Limits the memory of the large reads, or of the large writes, that a node has in progress. A small request can cause
+ * a large reply or change, so the memory budget for client requests does not cover this memory. A claim always succeeds
+ * if no other claim holds memory, even above the limit. Thread-safe.
  */
 public final class WorkMemory {
-    /** Aborts an operation, which may be repeated when others have finished. */
+    /** Aborts an operation for lack of memory. The operation may be retried when other operations have finished. */
     public static final class Exhausted extends RuntimeException {
         public static final String MESSAGE = "the node is working on too many large requests at once; try again later";
 
@@ -27,7 +28,7 @@ public final class WorkMemory {
     public final class Claim implements AutoCloseable {
         private long bytes;
 
-        /** @throws Exhausted if others hold too much */
+        /** @throws Exhausted if the total would exceed the limit, and other claims hold memory */
         public void add(long moreBytes) {
             synchronized (WorkMemory.this) {
                 if (usedBytes + moreBytes > maxBytes && usedBytes > bytes) {
@@ -42,7 +43,7 @@ public final class WorkMemory {
             return bytes;
         }
 
-        /** Releases all. The claim can be used again. */
+        /** Releases all memory of this claim. The claim can be used again. */
         @Override
         public void close() {
             if (bytes > 0) {

@@ -13,7 +13,10 @@ public final class WrongPartition extends RuntimeException {
         super(describe(owned), null, false, false);
     }
 
-    /** Returns the key of a row, or throws if the row is in other slots. */
+    /**
+     * Returns {@code rowKey} unchanged, or throws this exception if the row belongs to slots that the partition does
+     * not own.
+     */
     public static byte[] check(byte[] rowKey, SlotRange owned) {
         int bucket = RowLayout.bucketOf(rowKey);
         if (bucket < owned.firstBucket() || bucket > owned.lastBucket()) {

@@ -15,14 +15,14 @@
  * says where the live rows are ({@code Extents}), and a key that is created again gets a new prefix for its rows.
  * A large sorted set also counts the members of its ranges, so that ranks take logarithmic time ({@code RankTree}).
  *
- * <p>A small hash, set, sorted set or list has its rows inside its header ({@code PackedRows}), until it outgrows 1 KiB.
- * {@code Elements} hides that from the types. Replicas still apply without reading, so each change of such a collection has
- * all its rows, besides the ones that have changed.
+ * <p>A small hash, set, sorted set or list has its rows inside its header ({@code PackedRows}), until it outgrows 1
+ * KiB. {@code Elements} hides that from the types. Replicas still apply without reading, so each logged change of a
+ * packed collection contains all its packed rows, in addition to the list of rows that have changed.
  *
- * <p>A string above 16 KiB is stored like a large collection, as a header and {@code Chunks} of 8 KiB, so a command logs only the
- * chunks that it touches ({@code StringValue}). Setting all of it logs the value, which watchers get and
- * {@code RowLayout} divides. Reads and scans put it together at the replica, from one snapshot. Only backups see the
- * chunks.
+ * <p>A string above 16 KiB is stored like a large collection, as a header and {@code Chunks} of 8 KiB, so a command
+ * logs only the chunks that it touches ({@code StringValue}). Setting the whole string logs the whole value: watchers
+ * get that value, and {@code RowLayout} splits it into chunks. Reads and scans reassemble the string at the replica,
+ * from one snapshot. Only backups see the chunks.
  *
  * <p><b>Copying collections.</b> Export, import, restore, {@code DUMP} and {@code RESTORE} ({@code kv.rdb}) all move a
  * collection as {@code Element}s, which {@code ElementCodec} reads from stored rows and loads through the class of the

@@ -9,8 +9,9 @@ import java.util.PriorityQueue;
 import org.rocksdb.RocksDBException;
 
 /**
- * Moves a {@link RowSnapshot} over the selected rows of one type, which are sorted only within each bucket. Bucket by
- * bucket, that takes one seek for each. In key order it is a merge, which takes another seek for most rows.
+ * Moves a {@link RowSnapshot} over the selected rows of one type, which are sorted only within each bucket. An
+ * unordered scan goes bucket by bucket, and takes one seek for each bucket. A scan in key order merges the buckets,
+ * which takes another seek for most rows.
  */
 final class BucketScan {
     private final RowSnapshot rows;
@@ -22,7 +23,7 @@ final class BucketScan {
     /** In a merge, the next row key of each bucket other than the current one. */
     private final PriorityQueue<byte[]> heads = new PriorityQueue<>(RowLayout.ORDER_ACROSS_BUCKETS);
 
-    /** The first bucket that has not been entered, and where to enter it. */
+    /** The first bucket that has not been entered yet. {@link #from} is the key to seek to in that bucket. */
     private int nextBucket;
 
     private ByteString from;

@@ -19,33 +19,39 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The rows and the apply state of one replica, behind the write-back {@link RowCache}. A read looks at the dirty rows,
- * then at the clean ones, then into RocksDB. Four rules keep that consistent:
+ * The rows and the apply state of one replica, behind the write-back {@link RowCache}. A read looks at the
+ * <em>dirty</em> rows (applied, but not in RocksDB yet), then at the <em>clean</em> rows (copies of RocksDB's), then
+ * into RocksDB. The <em>generation</em> is a counter by which a reader detects that RocksDB's rows have changed under
+ * it. Four rules keep the cache consistent:
  *
  * <ol>
- *   <li>Dirty rows reach RocksDB in one batch with their apply state, and in the order of the log. So RocksDB always has
- *       the state after some entry, and the binlog has the rest.
+ *   <li>Dirty rows reach RocksDB in one batch with their apply state, and in the order of the log. So RocksDB always
+ *       has the state after some entry, and the binlog has the later entries.
  *   <li>What cannot stay in memory (a range deletion, a very large entry, a split, a snapshot, a drop) is
- *       {@link #writeThrough written through}. It finds no dirty rows, and leaves no clean ones.
+ *       {@link #writeThrough written through}. All dirty rows are written back before such a change, and all clean rows
+ *       are invalid after it.
  *   <li>Clean rows are copies of RocksDB's, and a new generation begins before either changes. A reader uses and adds
- *       clean rows only while the generation is that of its dirty rows.
- *   <li>Clean ranges serve visits of a collection without an iterator. They are never updated: each is valid only for the
- *       readers of the generation in which it was read, from its first row to its last. A write-back begins one generation
- *       before it changes RocksDB and another afterwards. In between, the frozen rows cover whatever a range has or lacks
- *       of that change.
+ *       clean rows only while the generation is still the one in which it obtained its dirty rows.
+ *   <li>Clean ranges serve visits of a collection without an iterator. They are never updated: each is valid only for
+ *       the readers of the generation in which it was read, from its first row to its last. A write-back begins one
+ *       generation before it changes RocksDB and another afterwards. In between, a range may contain any part of that
+ *       change, which is harmless because the frozen rows (the dirty rows that are being written back) take precedence.
  * </ol>
  *
  * <p>One thread at a time may {@link #write}, or write through. Any thread reads and writes back. Methods that throw
  * {@link RocksDBException} must be called inside the {@link CloseGuard}.
  */
 class CachedRows {
-    /** The epoch while clean rows are not used. */
+    /** The cache epoch while clean rows are not used: during a write-through, or if the cache is disabled. */
     private static final long BYPASS = -1;
 
     /**
-     * @param active takes the next entry, and has the replica's apply state
-     * @param frozen the entries before those, which are being written back; empty if there are none
-     * @param epoch that of the valid clean rows, or {@link #BYPASS}
+     * An immutable view of the replica's cached state. A reader keeps one for the duration of its read.
+     *
+     * @param active the dirty rows to which the next entry is added, with the replica's current apply state
+     * @param frozen the dirty rows of earlier entries, which are being written back; empty if there are none
+     * @param epoch the cache epoch: only clean rows that are tagged with it are valid. Unlike the generation, it
+     *     changes only with a write-through. {@link #BYPASS} if no clean row is valid
      */
     private record State(DirtyRows active, DirtyRows frozen, long generation, long epoch) {}
 
@@ -94,7 +100,10 @@ class CachedRows {
         cache.writeBackIfDue();
     }
 
-    /** Runs an action that changes the replica's rows in RocksDB directly. Meanwhile the cache has none of them. */
+    /**
+     * Runs an action that changes the replica's rows in RocksDB directly. The dirty rows are written back first, and
+     * the clean rows are invalidated, so the cache is bypassed during the action.
+     */
     final <T> T writeThrough(CloseGuard.Action<T> action) throws RocksDBException {
         writing.lock();
         try {
@@ -119,7 +128,10 @@ class CachedRows {
         }
     }
 
-    /** Generations do not repeat, so a new epoch invalidates all clean rows at once. */
+    /**
+     * The cache epoch that begins with a generation. Generations do not repeat, so a new cache epoch invalidates all
+     * clean rows at once.
+     */
     long epochFrom(long generation) {
         return cache.isEnabled() ? generation : BYPASS;
     }
@@ -128,7 +140,7 @@ class CachedRows {
         state = new State(state.active, state.frozen, state.generation + 1, epoch);
     }
 
-    /** Gives RocksDB all that was applied before the call. If it fails, the rows stay dirty. */
+    /** Writes to RocksDB all rows that were applied before the call. If the write fails, the rows stay dirty. */
     void writeBack() throws RocksDBException {
         var now = state;
         if (now.active.isEmpty() && now.frozen.isEmpty()) {
@@ -136,7 +148,7 @@ class CachedRows {
         }
         writing.lock();
         try {
-            // These are left if the last attempt has failed.
+            // Frozen rows are left over if the previous write-back has failed.
             writeFrozen();
             freeze();
             writeFrozen();
@@ -157,8 +169,8 @@ class CachedRows {
             return;
         }
         store(frozen);
-        // Only rows that were read are kept, so a secondary and a bulk load displace nothing. Unlike computeIfPresent,
-        // compute waits for a reader that is adding the row.
+        // Update only the rows that are cached as clean already, because they were read. So the writes of a secondary
+        // or of a bulk load evict nothing. Unlike computeIfPresent, compute waits for a reader that is adding the row.
         long epoch = state.epoch;
         frozen.forEach((key, row) ->
                 cache.clean.asMap().compute(new Key(id, key), (same, old) -> old == null ? null : clean(row, epoch)));
@@ -180,7 +192,10 @@ class CachedRows {
         return row.length > RowCache.MAX_CLEAN_ROW_BYTES ? null : new CleanRow(row, epoch);
     }
 
-    /** By bucket, the size of the keys and rows that RocksDB's estimates lack. */
+    /**
+     * The size in bytes of the dirty rows with their keys, indexed by bucket. RocksDB's size estimates do not include
+     * them.
+     */
     final long[] dirtyBytes() {
         var now = state;
         var buckets = new long[KeyHash.BUCKETS];
@@ -191,7 +206,10 @@ class CachedRows {
 
     // ---- reading ------------------------------------------------------------------------------------------------
 
-    /** The rows as they are now. Only for the thread that writes is this a snapshot, and only until it writes. */
+    /**
+     * A reader of the current rows. It is a consistent snapshot only for the thread that writes, and only until that
+     * thread's next write.
+     */
     final RowReader newest() {
         return reader(state, engine.newest());
     }
@@ -202,7 +220,7 @@ class CachedRows {
             var at = state;
             var snapshot = engine.db().getSnapshot();
             try (var options = new ReadOptions().setSnapshot(snapshot)) {
-                // Otherwise the snapshot may be ahead of the dirty rows.
+                // Otherwise the RocksDB snapshot may be newer than the dirty rows, so the loop tries again.
                 if (isCurrent(at.generation)) {
                     return read.apply(reader(at, options));
                 }
@@ -248,7 +266,10 @@ class CachedRows {
         return find(state, key) != null;
     }
 
-    /** Brings a row into the caches. By rule 3 it is not kept if RocksDB's row may have changed during the read. */
+    /**
+     * Reads a row into the caches. By rule 3 of the class comment, the row is not cached if it may have changed in
+     * RocksDB during the read.
+     */
     final void load(byte[] key) {
         var at = state;
         if (find(at, key) == null) {
@@ -291,7 +312,10 @@ class CachedRows {
         };
     }
 
-    /** Visits the rows beneath the dirty ones: in clean ranges as far as those reach, and then in RocksDB. */
+    /**
+     * Visits the rows that RocksDB has, without the dirty rows: from clean ranges as far as these reach, and then from
+     * RocksDB itself.
+     */
     private boolean visitStored(
             State at, RocksRows stored, Range wanted, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         var collection = at.epoch != BYPASS && isCacheable(wanted) ? RowKeys.collectionAround(wanted) : null;
@@ -318,7 +342,10 @@ class CachedRows {
         return isStopped;
     }
 
-    /** A clean range may keep these bounds, so they must be small. */
+    /**
+     * Whether a visit may use clean ranges. A clean range may keep the visit's bounds on the heap, so they must be
+     * small.
+     */
     private static boolean isCacheable(Range wanted) {
         return !wanted.isEmpty() && wanted.from().length + wanted.to().length <= RowCache.MAX_CLEAN_ROW_BYTES;
     }
@@ -333,7 +360,10 @@ class CachedRows {
         return ranges.generation() == generation;
     }
 
-    /** Caches a range, unless it is outdated, or was read without a snapshot and may have rows of a later generation. */
+    /**
+     * Caches a range, unless the generation has changed since the read began. The range would then be outdated or, if
+     * it was read without a snapshot, could contain rows of a later generation.
+     */
     private void keep(State at, Key collection, CleanRange loaded) {
         cache.clean
                 .asMap()
@@ -350,7 +380,10 @@ class CachedRows {
         return row;
     }
 
-    /** The row, {@link RowBatch#TOMBSTONE} if there is none, or null if only RocksDB knows. */
+    /**
+     * Looks a row up in the heap. Returns {@link RowBatch#TOMBSTONE} if the row is known not to exist, and null if
+     * RocksDB must be read to find out.
+     */
     private byte[] find(State at, byte[] key) {
         byte[] row = at.active.get(key);
         if (row == null) {
@@ -362,11 +395,12 @@ class CachedRows {
         return row;
     }
 
-    /** Caches what RocksDB has returned, and returns it. */
+    /** Caches the result of a read from RocksDB, even if the row is missing, and returns that result. */
     private byte[] keep(State at, byte[] key, byte[] rowOrNull) {
         var clean = clean(rowOrNull == null ? RowBatch.TOMBSTONE : rowOrNull, at.epoch);
         if (clean != null && at.epoch != BYPASS) {
-            // Checked under the key's lock: a later write-back then finds this row, and replaces it.
+            // The generation is checked under the key's lock, so a later write-back is sure to find this row and
+            // replace it.
             cache.clean.asMap().compute(new Key(id, key), (same, old) -> isCurrent(at.generation) ? clean : old);
         }
         return rowOrNull;

@@ -11,7 +11,7 @@ import java.util.function.BiPredicate;
  * @param bounds row keys without a data id; not empty
  * @param keys in ascending order
  * @param rows the row of each key
- * @param bytes the heap that all of this takes
+ * @param bytes the heap that this object takes, including its keys and rows
  */
 record CleanRange(Range bounds, byte[][] keys, byte[][] rows, int bytes) {
 
@@ -36,7 +36,10 @@ record CleanRange(Range bounds, byte[][] keys, byte[][] rows, int bytes) {
         return false;
     }
 
-    /** The wanted keys that a visit reaches after it has left this range. The result may be {@link Range#isEmpty empty}. */
+    /**
+     * The part of the wanted range that a visit in this direction still has to read after leaving this range. The
+     * result may be {@link Range#isEmpty empty}.
+     */
     Range restOf(Range wanted, boolean reverse) {
         return reverse ? new Range(wanted.from(), bounds.from()) : new Range(bounds.to(), wanted.to());
     }

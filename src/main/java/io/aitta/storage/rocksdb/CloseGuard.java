@@ -5,7 +5,8 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.rocksdb.RocksDBException;
 
 /**
- * Allows calls into RocksDB only while it is open, because using its memory after closing would crash the process.
+ * Allows calls into RocksDB only while the store is open, because using its native memory after closing would crash the
+ * process. Code is <em>inside the guard</em> while it runs as the action of {@link #call} or {@link #runIfOpen}.
  * Closing waits for calls in progress, and later calls are rejected. Also converts RocksDB's errors to
  * {@link StoreException}, and reports those that mean corrupt data. That includes the errors of background compactions,
  * which fail the next write.
@@ -32,10 +33,11 @@ final class CloseGuard {
     }
 
     /**
-     * @param doing the purpose of the call, which completes the sentence "the store in DIRECTORY could not ..."
+     * @param doing the purpose of the call, such as "read a row", which completes the sentence "the store in DIRECTORY
+     *     could not ..."
      * @throws StoreException if the store is closed, or the disk fails
      */
-    <T> T inside(String doing, Action<T> action) {
+    <T> T call(String doing, Action<T> action) {
         lock.readLock().lock();
         try {
             if (closed) {
@@ -58,12 +60,15 @@ final class CloseGuard {
         return failure;
     }
 
-    /** Does nothing if the store is closed, because closing it has already done the cleanup. */
-    void insideIfOpen(String doing, Task task) {
+    /**
+     * Runs a cleanup task inside the guard. Does nothing if the store is closed, because closing the store has already
+     * done the cleanup.
+     */
+    void runIfOpen(String doing, Task task) {
         lock.readLock().lock();
         try {
             if (!closed) {
-                inside(doing, () -> {
+                call(doing, () -> {
                     task.run();
                     return null;
                 });

@@ -6,22 +6,29 @@ package io.aitta.storage.rocksdb;
  * a terabyte has thousands of them and not a hundred thousand, and the reserve grows with them ({@link DiskMonitor}).
  *
  * @param threads the number of compactions that may run at the same time
- * @param totalBytes approximately what all of them together write before they remove old files
+ * @param totalBytes approximately how many bytes all running compactions together write before they remove their input
+ *     files
  */
 record CompactionSizing(int threads, long totalBytes) {
-    /** Applies from the third level below L0 on. A terabyte has four such levels, so its largest files have 256 MiB. */
+    /**
+     * The factor by which the target file size grows from one level to the next. It applies from the third level below
+     * L0 on. A terabyte has four levels below L0, so its largest files have 256 MiB.
+     */
     static final int FILE_GROWTH_PER_LEVEL = 2;
 
     private static final long MAX_BASE_FILE_BYTES = 64L << 20;
     private static final int MIN_FILES_PER_COMPACTION = 8;
 
-    /** Part of the default of {@code aitta.health.reserve}. */
+    /** The {@link #totalBytes} of a small store. The default of {@code aitta.health.reserve} includes this much. */
     private static final long MIN_TOTAL_BYTES = 256L << 20;
 
     private static final long MAX_TOTAL_BYTES = 8L << 30;
     private static final int STORE_BYTES_PER_BYTE = 32;
 
-    /** For this machine. The result changes only when the size of the store doubles. */
+    /**
+     * The sizing for a store of {@code storeBytes} on this machine. The result changes only when the size of the store
+     * doubles.
+     */
     static CompactionSizing of(long storeBytes) {
         return of(storeBytes, Runtime.getRuntime().availableProcessors());
     }
@@ -33,7 +40,7 @@ record CompactionSizing(int threads, long totalBytes) {
         return new CompactionSizing(threads, Long.highestOneBit(MIN_TOTAL_BYTES + extraReserveBytes(storeBytes)));
     }
 
-    /** The free space that the compactions of a store of this size need beyond those of a small store. */
+    /** How many more bytes of free space the compactions of a store of this size need than those of a small store. */
     static long extraReserveBytes(long storeBytes) {
         return Math.max(0, Math.min(MAX_TOTAL_BYTES, storeBytes / STORE_BYTES_PER_BYTE) - MIN_TOTAL_BYTES);
     }

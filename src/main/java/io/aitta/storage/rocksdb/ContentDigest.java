@@ -10,7 +10,8 @@ import java.util.HexFormat;
 
 /**
  * A digest of what a replica holds at one log index, which is the same on all replicas of the partition: its values,
- * its sessions, its expiry index, and its apply state. Each part is digested separately, to show where replicas differ.
+ * its write sessions, its expiry index, and its apply state. Each part is digested separately, to show where replicas
+ * differ.
  *
  * <p>The data id is omitted, because each node chooses its own.
  * Not thread-safe.
@@ -67,7 +68,7 @@ public final class ContentDigest {
         kind.update(length.clear().putInt(number).flip());
     }
 
-    /** Must be called once, after all rows were added. */
+    /** Returns the digest of the added rows and the apply state. Must be called once, after all rows were added. */
     public Content of(ApplyStateRecord applyState) {
         var equal = applyState.toBuilder().clearDataId().build();
         return new Content(

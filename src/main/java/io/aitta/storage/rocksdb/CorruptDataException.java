@@ -3,8 +3,8 @@ package io.aitta.storage.rocksdb;
 import java.io.IOException;
 
 /**
- * Data on disk is not what was written. It is the cause of the exception that the store or the journal throws, and
- * {@link Corruption} recognizes it there.
+ * Signals that data on disk differs from what was written. The store and the journal set it as the cause of the
+ * exceptions that they throw, and {@link Corruption} looks for it among those causes.
  */
 public final class CorruptDataException extends IOException {
     private static final long serialVersionUID = 1L;

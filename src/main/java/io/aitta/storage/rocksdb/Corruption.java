@@ -15,8 +15,8 @@ public final class Corruption {
     private final CompletableFuture<String> first = new CompletableFuture<>();
 
     /**
-     * The evidence of corrupt data among the causes of a failure. Empty for a disk that is full or returns errors, and
-     * for data of another release.
+     * The message of the first cause of a failure that indicates corrupt data. Empty for other failures, such as a full
+     * disk, an I/O error, or data of another release.
      */
     public static Optional<String> evidenceIn(Throwable failure) {
         return Throwables.getCausalChain(failure).stream()
@@ -31,13 +31,13 @@ public final class Corruption {
     /**
      * Reports the failure if corrupt data has caused it.
      *
-     * @param what such as "the store"
+     * @param what names the affected component in the report, such as "the store"
      */
     public void check(String what, Throwable failure) {
         evidenceIn(failure).ifPresent(evidence -> report(what, evidence));
     }
 
-    /** @param what such as "the store" */
+    /** @param what names the corrupt component in the report, such as "the store" */
     public void report(String what, String evidence) {
         first.complete(what + " is corrupt (" + evidence + ")");
     }

@@ -18,27 +18,33 @@ import scala.collection.immutable.TreeMap;
 import scala.math.Ordering$;
 
 /**
- * The rows of consecutive entries that RocksDB does not have yet, with the apply state after the last of them. Immutable:
- * the map is a persistent tree, so a reader that holds this object has a snapshot, and needs no lock.
+ * The rows of consecutive entries that RocksDB does not have yet, with the apply state after the last of these entries.
+ * Immutable: the map is a persistent tree, so a reader that holds this object has a snapshot, and needs no lock.
  *
- * @param bytes the heap that the rows take at most. Overwritten rows count too, as in a memtable
+ * @param bytes an upper bound for the heap that the rows take. Overwritten rows count too, as in a memtable
  */
 record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long bytes) {
-    /** A node of the tree, and the headers of two arrays. */
+    /** The heap overhead of a row in bytes: a node of the tree, and the headers of two arrays. */
     private static final int ROW_OVERHEAD = 80;
 
-    /** Stands for a row that was deleted while it was dirty, so RocksDB may never have had it. */
+    /**
+     * The tombstone of a row that was deleted while it was dirty. RocksDB may never have had the row, and then needs no
+     * tombstone for it. Compared by identity.
+     */
     private static final byte[] SHORT_LIVED = new byte[0];
 
     private static final TreeMap<byte[], byte[]> NO_ROWS =
             new TreeMap<>(Ordering$.MODULE$.<byte[]>comparatorToOrdering(Arrays::compareUnsigned));
 
-    /** Nothing has been applied since RocksDB got, or began to get, this apply state. */
+    /** An empty set of dirty rows, for a replica whose current apply state is in RocksDB or is being written back. */
     static DirtyRows none(ApplyStateRecord applyState) {
         return new DirtyRows(NO_ROWS, applyState, 0);
     }
 
-    /** What an entry adds to {@link #bytes}. Above 0, because even one without rows has an apply state to write. */
+    /**
+     * How much an entry adds to {@link #bytes}. Always above 0, because even an entry without rows has an apply state
+     * that must be written back.
+     */
     static long bytesOf(RowBatch entry) {
         long bytes = ROW_OVERHEAD;
         for (var row : entry.rows().entrySet()) {
@@ -51,7 +57,11 @@ record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long
         return bytes == 0;
     }
 
-    /** @param entry without deleted ranges */
+    /**
+     * Returns a copy with the rows of one more log entry, and with the apply state after that entry.
+     *
+     * @param entry must have no deleted ranges
+     */
     DirtyRows plus(RowBatch entry, long entryBytes, ApplyStateRecord next) {
         var all = rows;
         for (var row : entry.rows().entrySet()) {
@@ -65,7 +75,7 @@ record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long
         return new DirtyRows(rows, next, bytes);
     }
 
-    /** The row, {@link RowBatch#TOMBSTONE}, or null if it is not dirty. */
+    /** The dirty row with this key; {@link RowBatch#TOMBSTONE} if it was deleted, and null if it is not dirty. */
     byte[] get(byte[] key) {
         var row = rows.get(key);
         return row.isEmpty() ? null : visible(row.get());
@@ -99,7 +109,7 @@ record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long
     /**
      * As {@link RowReader#visit}, with these rows written over older ones.
      *
-     * @param older visits the same range of the older rows
+     * @param older runs a visitor over the same range of the older rows, and returns whether the visitor stopped
      */
     boolean visit(
             byte[] from,
@@ -136,7 +146,7 @@ record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long
         }
     }
 
-    /** Adds the size of each key and row to the element for its bucket. */
+    /** Adds the size in bytes of each key and row to {@code buckets}, which is indexed by bucket. */
     void addSizesTo(long[] buckets) {
         forEach((key, row) -> buckets[RowLayout.bucketOf(key)] += key.length + row.length);
     }

@@ -10,12 +10,16 @@ import java.util.function.Supplier;
  * Decides whether a read that misses the block cache may wait for its file. The operating system's page cache serves such
  * a read in microseconds, which costs less than handing it to another thread. A cloud volume takes a millisecond.
  *
- * <p>The store times a sample of its reads from files ({@link FileReadTimer}), and keeps a score. The disk counts as slow
- * while more than about a fifth of these reads are slow. Below that share, waiting for the slow reads costs less than setting
- * every miss aside. So a thread that loses its core during a read has little effect. Thread-safe.
+ * <p>The store times a sample of its reads from files ({@link FileReadTimer}), and keeps a score. The disk counts as
+ * slow while more than about a fifth of these reads are slow. Below that share, waiting for the slow reads costs less
+ * than deferring every cache miss to the I/O threads. So an occasional read that is slow only because its thread was
+ * descheduled has little effect. Thread-safe.
  */
 public final class DiskLatency {
-    /** A block from the page cache takes 10 to 50 microseconds, and one from a local SSD more than 100. */
+    /**
+     * A block read that takes longer counts as slow. A block from the page cache takes 10 to 50 microseconds, and one
+     * from a local SSD more than 100.
+     */
     private static final long SLOW_READ_NANOS = TimeUnit.MICROSECONDS.toNanos(100);
 
     private static final int SLOW_READ_POINTS = 1_000;
@@ -27,10 +31,13 @@ public final class DiskLatency {
     private static final int MISSES_TO_SKIP_LOOKUPS = 8;
 
     /** Whether the thread is inside {@link #withoutWaiting}. */
-    private static final ThreadLocal<Boolean> IS_IMPATIENT = ThreadLocal.withInitial(() -> false);
+    private static final ThreadLocal<Boolean> IS_WAITING_FORBIDDEN = ThreadLocal.withInitial(() -> false);
 
     private final AtomicInteger score = new AtomicInteger();
-    /** The lookups that have missed or were skipped since the last hit. It cycles between 1 and 2 times the limit. */
+    /**
+     * The number of lookups that have missed or were skipped since the last hit. Once it has reached
+     * {@link #MISSES_TO_SKIP_LOOKUPS}, it cycles between that number and twice that number.
+     */
     private final AtomicInteger missesInARow = new AtomicInteger();
 
     private final LongAdder recordedNanos = new LongAdder();
@@ -54,26 +61,27 @@ public final class DiskLatency {
      * @throws RowReader.NotCached if the work needs any other row
      */
     public <T> T withoutWaiting(Supplier<T> work) {
-        if (!isSlow() || IS_IMPATIENT.get()) {
+        if (!isSlow() || IS_WAITING_FORBIDDEN.get()) {
             return work.get();
         }
-        IS_IMPATIENT.set(true);
+        IS_WAITING_FORBIDDEN.set(true);
         try {
             return work.get();
         } finally {
-            IS_IMPATIENT.set(false);
+            IS_WAITING_FORBIDDEN.set(false);
         }
     }
 
     /** Whether this thread may read only from the caches. */
     boolean forbidsWaiting() {
-        return isSlow() && IS_IMPATIENT.get();
+        return isSlow() && IS_WAITING_FORBIDDEN.get();
     }
 
     /**
-     * Whether a thread that must not wait should treat a row as missing, without a lookup in RocksDB's caches. A lookup that
-     * misses costs half as much CPU time as loading the row, and when the data is much larger than the caches, most miss.
-     * The caller reports the result of each lookup that it does make to {@link #recordLookup}.
+     * Whether a thread that must not wait should treat a row as not cached, without a lookup in RocksDB's caches. A
+     * lookup that misses costs half as much CPU time as loading the row, and when the data is much larger than the
+     * caches, most lookups miss. The caller reports the result of each lookup that it does make to
+     * {@link #recordLookup}.
      */
     boolean skipsLookup() {
         int misses = missesInARow.get();
@@ -99,7 +107,7 @@ public final class DiskLatency {
      * A lost update does no harm.
      *
      * @param nanos how long the operation has waited for files
-     * @param blocks how many blocks it has read from them; 0 if memory has served it
+     * @param blocks how many blocks it has read from files; 0 if it was served from memory
      */
     void record(long nanos, long blocks) {
         if (blocks == 0) {
@@ -114,7 +122,7 @@ public final class DiskLatency {
         }
     }
 
-    /** For tests, whose files are in the page cache. */
+    /** Makes the disk count as slow from now on. For tests, whose files are in the page cache and so are never slow. */
     void assumeSlow() {
         isAlwaysSlow = true;
     }

@@ -55,9 +55,9 @@ public final class DiskMonitor implements AutoCloseable {
     private final Consumer<DiskSpace> listener;
     private final Thread thread = new Thread(this::run, "aitta-disk-monitor");
     private volatile boolean closing;
-    /** When the current check started; null if none is in progress. */
+    /** The {@link System#nanoTime} at which the current check started; null if no check is in progress. */
     private volatile Long checkingSinceNanos;
-    /** Why there is no space; null if there is space. */
+    /** The error message if a disk has less than the minimum free space or cannot be checked; otherwise null. */
     private volatile String withoutSpace;
 
     private volatile Path fullestDirectory;
@@ -73,8 +73,8 @@ public final class DiskMonitor implements AutoCloseable {
      *
      * @param directories the directories that are written to; the first is on the store's disk
      * @param minFreeBytes a disk with less free space counts as full
-     * @param reserveBytes nothing should be added to a disk with less free space. On the store's disk, the monitor
-     *     adds to it as the store grows beyond 8 GiB ({@link CompactionSizing})
+     * @param reserveBytes writes that add data are rejected while a disk has less free space. On the store's disk, the
+     *     monitor raises this reserve as the store grows beyond 8 GiB ({@link CompactionSizing})
      * @param listener called after every check, on the monitor's thread; must not block
      */
     public DiskMonitor(
@@ -112,9 +112,10 @@ public final class DiskMonitor implements AutoCloseable {
     }
 
     /**
-     * Whether snapshots may use this many bytes. They may use a part of the reserve, because they may replace more data
-     * than they bring. Most of it must stay free for compactions. Measured now, because a snapshot can fill a small
-     * disk between two checks, so it blocks if the disk does.
+     * Whether incoming snapshots may use this many bytes of disk. Snapshots may use a part of the reserve, because they
+     * may replace more data than they bring, but most of the reserve must stay free for compactions. The space is
+     * measured now, because a snapshot can fill a small disk between two checks. So this method blocks if the disk
+     * hangs.
      */
     public boolean hasSpaceForSnapshot(long bytes) {
         return bytesAboveReserve() >= 0 || bytes <= measureFreeBytes() / 4;
@@ -122,7 +123,7 @@ public final class DiskMonitor implements AutoCloseable {
 
     /**
      * The free space of the fullest disk minus the reserve, in bytes; negative while writes that add data are rejected.
-     * Measured now, so it blocks if the disk does.
+     * Measured now, so this method blocks if the disk hangs.
      */
     public long bytesAboveReserve() {
         if (space != DiskSpace.ENOUGH) {
@@ -134,7 +135,11 @@ public final class DiskMonitor implements AutoCloseable {
                 .orElseThrow();
     }
 
-    /** A journal's own disk holds no compactions, and may be smaller than the reserve of a large store. */
+    /**
+     * The reserve in bytes for the disk of a directory. Only the store's directory gets the extra reserve for
+     * compactions: a separate disk for the journal has no compactions, and may be smaller than the reserve of a large
+     * store.
+     */
     private long reserveOf(Path directory) {
         long extraBytes = directory.equals(directories.get(0)) ? store.extraReserveBytes() : 0;
         return LongMath.saturatedAdd(configuredReserveBytes, extraBytes);
@@ -147,7 +152,7 @@ public final class DiskMonitor implements AutoCloseable {
                 .orElseThrow();
     }
 
-    /** The node's disks, each once. Measured now, so it blocks if a disk does. */
+    /** The node's disks, each listed once. Measured now, so this method blocks if a disk hangs. */
     public List<Disk> disks() {
         var seen = new HashSet<FileStore>();
         var disks = new ArrayList<Disk>();
@@ -179,7 +184,10 @@ public final class DiskMonitor implements AutoCloseable {
         return writeFailure().filter(failure -> !isOutOfSpace(failure)).isPresent();
     }
 
-    /** Corrupt data is reported to {@link Corruption} instead. Reopening the store would not help. */
+    /**
+     * The store's last write error, unless it indicates corrupt data. Corruption is reported to {@link Corruption}
+     * instead, because reopening the store would not help.
+     */
     private Optional<RocksDBException> writeFailure() {
         return store.failure().filter(failure -> Corruption.evidenceIn(failure).isEmpty());
     }
@@ -267,7 +275,7 @@ public final class DiskMonitor implements AutoCloseable {
         }
     }
 
-    /** Does not wait for the thread, because it may hang. */
+    /** Stops monitoring. Does not wait for the monitor's thread, which may hang on the disk. */
     @Override
     public void close() {
         closing = true;

@@ -4,7 +4,8 @@ package io.aitta.storage.rocksdb;
 public enum DiskSpace {
     ENOUGH,
     /**
-     * The reserve has been reached: what is left is needed to delete data, to compact files and to keep the topology.
+     * The free space is within the reserve, so writes that add data are rejected. The remaining space is needed to
+     * delete data, to compact files and to store the topology.
      */
     LOW,
     /** So little space is left that the next write may fail. */

@@ -52,12 +52,16 @@ import org.rocksdb.WriteOptions;
 final class Engine {
 
     /**
-     * A terabyte has about 5,000 files. They should all stay open, because opening one reads its index and its filter.
+     * The maximum number of files that RocksDB keeps open. A terabyte has about 5,000 files. They should all stay open,
+     * because opening a file reads its index and its filter.
      */
     private static final int OPEN_FILES = 65_536;
 
     private static final int BLOCK_BYTES = 8 * 1024;
-    /** Pinned, because the default of a newer RocksDB may be one that the previous release cannot read. */
+    /**
+     * The SST format version. It is pinned, because the default of a newer RocksDB may be unreadable for the previous
+     * release of Aitta.
+     */
     private static final int TABLE_FORMAT = 7;
 
     private static final double BLOOM_BITS_PER_KEY = 10;
@@ -75,13 +79,19 @@ final class Engine {
 
     private static final int DELETION_WINDOW = 50_000;
 
-    /** The cost of each read is quadratic in the number of overlapping range tombstones in the memtable. */
+    /**
+     * The memtable is flushed when it has this many range tombstones, because the cost of each read is quadratic in the
+     * number of overlapping range tombstones in the memtable.
+     */
     private static final int RANGES_TO_FLUSH = 500;
 
     /** Compacting many L0 files at a time reduces write amplification. */
     private static final int L0_FILES_TO_COMPACT = 8;
 
-    /** The ranges in which {@link #backlog} rises from 0 to 1. RocksDB blocks writers only well beyond them. */
+    /**
+     * For each of three RocksDB metrics, the range of values over which {@link #backlog} rises from 0 to 1. RocksDB
+     * stalls writers only well beyond these ranges.
+     */
     private static final Ramp L0_FILES = new Ramp(2 * L0_FILES_TO_COMPACT, 6 * L0_FILES_TO_COMPACT);
 
     private static final Ramp UNFLUSHED_MEMTABLES = new Ramp(1, 3);
@@ -110,18 +120,26 @@ final class Engine {
     private final WriteOptions writeOptions = new WriteOptions().setDisableWAL(true);
     private final ReadOptions readOptions = new ReadOptions();
     private final FlushOptions flushOptions = new FlushOptions().setWaitForFlush(true);
-    /** The last error of a write or flush; null if there was none, or if {@link #tryAgain} has succeeded since. */
+    /** The last error of a write or flush; null if there was none, or if {@link #writeProbe} has succeeded since. */
     private volatile RocksDBException failure;
-    /** The number of rows written by {@link #tryAgain}. Only one thread calls that method. */
-    private volatile long trials;
-    /** The number of rows written, without {@link #trials}, at the last full compaction. */
+    /** The number of probe rows written by {@link #writeProbe}. Only one thread calls that method. */
+    private volatile long probeWrites;
+    /**
+     * RocksDB's sequence number, minus {@link #probeWrites}, at the last full compaction. While that difference stays
+     * the same, another full compaction has nothing to free.
+     */
     private volatile long compactedAt;
-    /** Null until there are files. */
+    /** The cached result of {@link #filesToRows()}; null until the store has files. */
     private volatile CompressionRatio filesToRows;
-    /** What the options of RocksDB were last set to. Only the thread that calls {@link #sizeCompactionsFor} uses it. */
+    /**
+     * The sizing that RocksDB's options currently have. Only the thread that calls {@link #sizeCompactionsFor} uses it.
+     */
     private CompactionSizing compactionSizing = CompactionSizing.of(0);
 
-    /** The open snapshots that rely on {@link #reclaim} to tell them before their files are removed. */
+    /**
+     * The open {@linkplain RowSnapshot#renewable renewable} snapshots, which {@link #reclaim} must notify before it
+     * removes files.
+     */
     final Set<RowSnapshot> renewableSnapshots = ConcurrentHashMap.newKeySet();
 
     private Engine(
@@ -185,8 +203,8 @@ final class Engine {
     }
 
     /**
-     * Adds all native objects that the options need to {@code natives}. The one that must be closed first is added
-     * last.
+     * Builds RocksDB's options, and pushes all native objects that they need onto the stack {@code natives}, so that
+     * popping closes them in the right order.
      */
     private static Options options(long blockCacheBytes, long writeBufferBytes, Deque<RocksObject> natives) {
         // Write buffers count as part of the cache, so that its capacity limits both.
@@ -202,7 +220,8 @@ final class Engine {
                 .setFormatVersion(TABLE_FORMAT)
                 .setFilterPolicy(bloom)
                 .setOptimizeFiltersForMemory(true)
-                // The filters of 10^10 keys take 12 GB. In partitions, a cache miss reads 4 KiB of them, not megabytes.
+                // The filters of 10^10 keys take 12 GB. With partitioned filters, a cache miss reads 4 KiB, not
+                // megabytes.
                 .setIndexType(IndexType.kTwoLevelIndexSearch)
                 .setPartitionFilters(true)
                 .setPinTopLevelIndexAndFilter(true)
@@ -355,17 +374,20 @@ final class Engine {
     }
 
     /**
-     * The error of a write or flush, unless {@link #tryAgain} has succeeded since. Writes go to memory first, so a
+     * The error of a write or flush, unless {@link #writeProbe} has succeeded since. Writes go to memory first, so a
      * successful write does not show that the disk works. May also be called outside of the guard.
      */
     Optional<RocksDBException> failure() {
         return Optional.ofNullable(failure);
     }
 
-    /** Writes one row. If a write has failed before, also flushes it to the disk. */
-    void tryAgain(WriteBatch something) throws RocksDBException {
-        write(something);
-        trials++;
+    /**
+     * Writes a batch of one row, as a probe. If an earlier write has failed, also flushes, to test whether the disk
+     * works again, and clears the {@link #failure()} if it does.
+     */
+    void writeProbe(WriteBatch probe) throws RocksDBException {
+        write(probe);
+        probeWrites++;
         if (failure != null) {
             flush();
             failure = null;
@@ -386,11 +408,11 @@ final class Engine {
     }
 
     /**
-     * Frees the space of all removed rows, in the background. Does nothing if nothing was written since the last time,
-     * or if it is still running. Only one thread may call it.
+     * Starts a full compaction in the background, to free the space of all removed rows. Does nothing if nothing was
+     * written since the last full compaction, or if one is still running. Only one thread may call this method.
      */
     void compact() throws RocksDBException {
-        long changes = db.getLatestSequenceNumber() - trials;
+        long changes = db.getLatestSequenceNumber() - probeWrites;
         if (changes != compactedAt && !reclaimer.isReclaimingAll()) {
             // Open snapshots pin old rows on disk. If there are any, the next call compacts again.
             long done = db.getLongProperty("rocksdb.num-snapshots") == 0 ? changes : 0;
@@ -461,7 +483,8 @@ final class Engine {
 
     /**
      * The ratio of file size to raw row size across the store: below 1 for compressible data, and 1 if there are no
-     * files. Once there are files, it is recomputed at most once a minute, because that reads some of them.
+     * files. Once there are files, it is recomputed at most once a minute, because computing it opens some of the
+     * files.
      */
     double filesToRows() throws RocksDBException {
         var known = filesToRows;

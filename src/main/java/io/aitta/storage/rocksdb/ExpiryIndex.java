@@ -12,26 +12,38 @@ import java.util.OptionalLong;
 
 /**
  * Remembers where the expiry index of each bucket starts. Without this, every search would seek into all buckets, and
- * skip the tombstones that due entries leave at their fronts. Thread-safe.
+ * step over the tombstones that removed entries leave at the front of each index. Thread-safe.
  */
 final class ExpiryIndex {
-    /** By bucket, a row key before which there is no entry; null until the bucket has been read. */
+    /**
+     * For each bucket, a row key before which the bucket's expiry index has no entry; null until the bucket has been
+     * read.
+     */
     private final byte[][] lowerBounds = new byte[KeyHash.BUCKETS][];
 
-    /** The buckets whose lower bound is their first entry, or the end of their index. */
+    /**
+     * The buckets whose lower bound is exact: it is the key of the first entry, or the end of the index if that is
+     * empty.
+     */
     private final BitSet exact = new BitSet();
 
-    /** Held during {@link #next}. The monitor is not held during a seek, because the thread that applies entries needs it. */
+    /**
+     * Serializes the calls of {@link #next}. This object's monitor cannot be held during a seek, because the thread
+     * that applies entries needs the monitor.
+     */
     private final Object seekLock = new Object();
 
     /** Null unless a seek is in progress. */
     private Seek seek;
 
-    /** What was written to a bucket's index during a seek, which the seek may have missed. */
+    /**
+     * A seek in progress. It records concurrent writes to the bucket's expiry index, which the seek's iterator may have
+     * missed.
+     */
     private static final class Seek {
         final int bucket;
 
-        /** The first of the added entries; the end of the index if there is none. */
+        /** The lowest key among the entries that were added during the seek; the end of the index if none was added. */
         byte[] firstAdded;
 
         boolean hasDeletions;
@@ -42,7 +54,10 @@ final class ExpiryIndex {
         }
     }
 
-    /** When the first entry expires. Reads only buckets that have lost their first entry and may have the earliest. */
+    /**
+     * The earliest time in the expiry indexes of these slots, in Unix milliseconds; empty if they have no entries. A
+     * bucket is read only if its lower bound is unknown, or is inexact and could be the earliest.
+     */
     OptionalLong next(RowReader rows, SlotRange slots) {
         synchronized (seekLock) {
             var next = OptionalLong.empty();
@@ -59,7 +74,10 @@ final class ExpiryIndex {
         }
     }
 
-    /** Returns the bucket's lower bound if that is good enough. Otherwise it begins a {@link #seek}, and returns null. */
+    /**
+     * Returns the bucket's lower bound if it is exact, or later than {@code earliestMillis} and therefore irrelevant.
+     * Otherwise registers a {@link #seek} and returns null, and the caller must call {@link #findFirst}.
+     */
     private synchronized byte[] boundOrSeek(int bucket, OptionalLong earliestMillis) {
         byte[] bound = lowerBounds[bucket];
         if (bound != null && (exact.get(bucket) || !isNotAfter(bound, earliestMillis))) {
@@ -69,7 +87,10 @@ final class ExpiryIndex {
         return null;
     }
 
-    /** Includes the same time, so that the bounds of all buckets advance while keys that expired at once are removed. */
+    /**
+     * Whether a bound is an entry whose time is at most {@code millis}, where empty means no limit. Equal times are
+     * included, so that the bounds of all buckets advance while many keys with the same expiry time are removed.
+     */
     private static boolean isNotAfter(byte[] bound, OptionalLong millis) {
         return RowLayout.typeOf(bound) == RowLayout.EXPIRY
                 && (millis.isEmpty() || ExpiryEntry.of(bound).expiresAtMillis() <= millis.getAsLong());
@@ -104,7 +125,7 @@ final class ExpiryIndex {
         }
     }
 
-    /** Called when the store has the batch. */
+    /** Updates the bounds after a batch has been written to the store. */
     void written(RowBatch batch) {
         if (batch.deletedRanges().values().stream().anyMatch(to -> RowLayout.typeOf(to) > RowLayout.EXPIRY)) {
             cleared();

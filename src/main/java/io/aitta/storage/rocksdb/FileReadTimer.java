@@ -5,12 +5,14 @@ import org.rocksdb.PerfContext;
 import org.rocksdb.PerfLevel;
 
 /**
- * Reports to {@link DiskLatency} how long an operation on RocksDB has waited for files. The duration of the whole operation
- * would not tell: with cold CPU caches, a get takes 300 microseconds of which the page cache's part is 40.
+ * Reports to {@link DiskLatency} how long an operation on RocksDB has waited for files. The duration of the whole
+ * operation would be misleading: with cold CPU caches, a get takes 300 microseconds, of which only 40 are spent reading
+ * from the page cache.
  *
  * <p>RocksDB's timers make a get a quarter slower, so only a sample of the operations is timed. The timers belong to a
- * thread, so one thread must start and stop an instance, inside the {@link CloseGuard}. A sample leaves the thread's counters
- * and their level as other users of them expect: it resets nothing.
+ * thread, so one thread must start and stop an instance, inside the {@link CloseGuard}. A timer never resets the
+ * thread's perf counters, and restores the perf level when it stops, so it does not disturb other users of the
+ * counters.
  */
 final class FileReadTimer {
     private static final int OPERATIONS_PER_SAMPLE = 16;
@@ -48,7 +50,7 @@ final class FileReadTimer {
         return counters != null;
     }
 
-    /** Only the first call has an effect. */
+    /** Stops the timer and reports the sample. Only the first call has an effect. */
     void stop() {
         if (counters != null) {
             engine.db().setPerfLevel(levelAtStart);

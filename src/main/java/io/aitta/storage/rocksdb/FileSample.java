@@ -41,7 +41,10 @@ final class FileSample {
         return sampledBytes == 0 ? OptionalDouble.empty() : OptionalDouble.of(sampledBytes / sampledRowBytes);
     }
 
-    /** 0 if the file has no rows, or if a compaction has removed it meanwhile. */
+    /**
+     * The ratio of raw row size to file size for one file; 0 if the file has no rows, or if a compaction has removed it
+     * meanwhile.
+     */
     private static double rowsToFile(Path file) throws RocksDBException {
         try (var options = new Options();
                 var reader = new SstFileReader(options)) {

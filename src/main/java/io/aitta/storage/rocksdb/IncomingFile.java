@@ -19,7 +19,7 @@ import org.rocksdb.SstFileWriter;
 final class IncomingFile implements AutoCloseable {
     private static final String PREFIX = "incoming-";
 
-    /** Not {@code .sst}, by which a store's data files are recognized. */
+    /** The suffix must not be {@code .sst}, because that is how the store's own data files are recognized. */
     private static final String SUFFIX = ".tmp";
 
     private final Engine engine;
@@ -30,7 +30,7 @@ final class IncomingFile implements AutoCloseable {
     IncomingFile(Engine engine, String name) throws RocksDBException {
         this.engine = engine;
         this.path = engine.directory().resolve(PREFIX + name + SUFFIX);
-        // Without incremental syncs, the fsync of the whole file would delay those of the binlog.
+        // Without incremental syncs, the final fsync of the whole file would delay the fsyncs of the binlog.
         try (var files = new EnvOptions().setBytesPerSync(engine.options().bytesPerSync())) {
             writer = new SstFileWriter(files, engine.options());
         }
@@ -66,7 +66,10 @@ final class IncomingFile implements AutoCloseable {
         return writer.fileSize();
     }
 
-    /** Makes the rows a durable part of the store. There must be at least one. */
+    /**
+     * Moves the file into RocksDB, which makes its rows a durable part of the store. The file must have at least one
+     * row.
+     */
     void ingest() throws RocksDBException {
         writer.finish();
         if (engine.sizeBytes() == 0) {
@@ -75,8 +78,8 @@ final class IncomingFile implements AutoCloseable {
             engine.flush();
         }
         try (var options = new IngestExternalFileOptions()) {
-            // No open RocksDB snapshot reads a staged data id. The rows can so keep the sequence number 0, which saves
-            // the compaction that would reset it.
+            // No open RocksDB snapshot reads the data id of a snapshot that is being received. So the rows can keep the
+            // sequence number 0, which saves the compaction that would otherwise reset their sequence numbers.
             options.setMoveFiles(true).setSnapshotConsistency(false).setWriteGlobalSeqno(false);
             engine.db().ingestExternalFile(List.of(path.toString()), options);
         }

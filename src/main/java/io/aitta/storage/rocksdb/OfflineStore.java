@@ -44,7 +44,7 @@ public final class OfflineStore {
     public record Problem(String partition, String row, String what) {}
 
     /**
-     * The number of rows of each kind.
+     * What was found for one replica: its apply state, the number of its rows of each kind, and their size in bytes.
      *
      * @param applyState null if it cannot be read
      */
@@ -57,14 +57,18 @@ public final class OfflineStore {
             long expiry,
             long bytes) {}
 
-    /** @param problemsLeftOut number of further problems */
+    /**
+     * @param problemsLeftOut the number of further problems that were found but are not described in {@code problems}
+     */
     public record Found(List<Replica> replicas, List<Problem> problems, long problemsLeftOut) {}
 
     private static final class Counts {
         final PartitionId partition;
         ApplyStateRecord applyState;
         final long[] kinds = new long[RowLayout.ORDERED + 1];
-        /** The number of rows that the collections should have. */
+        /**
+         * The number of separate collection rows that the replica should have, according to the headers of its keys.
+         */
         long fields;
 
         long bytes;
@@ -77,7 +81,7 @@ public final class OfflineStore {
     private final RocksDB db;
     private final ReadOptions reading = new ReadOptions().setFillCache(false).setVerifyChecksums(true);
     private final List<Counts> partitions = new ArrayList<>();
-    /** Those with a valid apply state. */
+    /** The replicas that have a valid apply state, by the first key of their range of rows. */
     private final TreeMap<byte[], Counts> byFirstKey = new TreeMap<>(Arrays::compareUnsigned);
 
     private final List<Problem> problems = new ArrayList<>();
@@ -107,7 +111,7 @@ public final class OfflineStore {
     }
 
     /**
-     * Reads only the apply states of all replicas. Those that cannot be decoded are omitted.
+     * Reads only the apply states of all replicas. Apply states that cannot be decoded are omitted.
      *
      * @throws StoreException if the store cannot be read
      */
@@ -192,7 +196,8 @@ public final class OfflineStore {
         } else if (key.length < RowKeys.DATA_ID_BYTES + RowLayout.PREFIX_BYTES || !RowKeys.DATA.contains(key)) {
             problem("", name(key), "it is neither an apply state nor a row of data");
         } else {
-            // Rows of no replica are left from an unfinished snapshot transfer, and removed when the store is opened.
+            // Rows that belong to no replica are harmless: they are left from an unfinished snapshot transfer, and are
+            // removed when the store is opened.
             var owner = byFirstKey.floorEntry(key);
             if (owner != null && RowKeys.rowsOf(owner.getValue().applyState).contains(key)) {
                 owner.getValue().bytes += key.length + row.length;

@@ -14,11 +14,14 @@ import org.rocksdb.RocksDBException;
  * long prefixes, so it would nearly always find the first key after a gap.
  *
  * <p>The range from the first to the last key is halved repeatedly, and a half is chosen in proportion to its estimated
- * size. When few keys are left, they are read, and one is chosen uniformly. So every key can be chosen, and those in a
- * range of large values more often than those in a range of small values.
+ * size. When few keys are left, they are read, and one is chosen uniformly. So every key can be chosen, but keys in a
+ * range of large values are chosen more often than keys in a range of small values.
  */
 final class RandomSeek {
-    /** RocksDB estimates sizes in whole blocks, so the estimates of smaller ranges say little. */
+    /**
+     * Below this estimated size, the keys of a range are listed instead of halving it further. RocksDB estimates sizes
+     * in whole blocks, so the estimates of smaller ranges say little.
+     */
     private static final long MIN_ESTIMATED_BYTES = 32 << 10;
 
     /** Added to each estimate, because a half that has keys may be estimated as empty. */
@@ -41,7 +44,9 @@ final class RandomSeek {
         return new Selection(span, selection.slots(), false);
     }
 
-    /** Both arguments and the result are the keys of existing rows. */
+    /**
+     * Chooses a random row key from {@code first} to {@code last}, inclusive. Both must be the keys of existing rows.
+     */
     private static byte[] choose(RowSnapshot rows, byte[] first, byte[] last) throws RocksDBException {
         var random = ThreadLocalRandom.current();
         while (!Arrays.equals(first, last)) {
@@ -62,7 +67,10 @@ final class RandomSeek {
         return first;
     }
 
-    /** The row keys from {@code first} to {@code last}, inclusive; none if they are too many. */
+    /**
+     * The row keys from {@code first} to {@code last}, inclusive; an empty list if there are more than
+     * {@link #MAX_LISTED_KEYS}.
+     */
     private static List<byte[]> listIfFew(RowSnapshot rows, byte[] first, byte[] last) throws RocksDBException {
         var keys = new ArrayList<byte[]>();
         for (rows.seek(first); rows.isAtRow() && keys.size() < MAX_LISTED_KEYS; rows.next()) {

@@ -1,10 +1,10 @@
 package io.aitta.storage.rocksdb;
 
 /**
- * Decides which range reads are worth a {@link RangeLoad}. A load costs about as much as ten short reads of RocksDB, and
- * is wasted if no read returns to the same place before the next write-back. So a collection pays for its loads with
- * credit: eight reads from memory earn one load, and so do 64 reads from RocksDB. A hot end then pays for itself, and reads
- * at random places cause few loads.
+ * Decides which range reads are worth a {@link RangeLoad}. A load costs about as much as ten short reads of RocksDB,
+ * and is wasted if no read returns to the same place before the next write-back. So a collection pays for its loads
+ * with credit: eight reads from memory earn one load, and so do 64 reads from RocksDB. A frequently read place, such as
+ * the head of a queue, then earns its own loads, while reads at random places cause few loads.
  *
  * <p>Collections share a fixed number of counters by their hash, so a collection that is rarely read takes no memory.
  * Thread-safe without locks, because a lost update does no harm.
@@ -15,7 +15,10 @@ class RangeAdmission {
     private static final int HIT_CREDIT = 8;
     private static final int LOAD_COST = 64;
 
-    /** Lets a collection load all its ranges again right after a write-back. */
+    /**
+     * The cap on a collection's credit. It is enough to load all cached ranges of the collection again right after a
+     * write-back.
+     */
     private static final int MAX_CREDIT = 8 * LOAD_COST;
 
     private static final int ROWS_AHEAD = 64;
@@ -25,7 +28,7 @@ class RangeAdmission {
     /** Records a read that cached ranges have served completely. */
     final void recordHit(RowCache.Key collection) {
         int counter = counterOf(collection);
-        // Writes nothing at the limit, so that the readers of a hot collection do not contend.
+        // The counter is not written once it is at the cap, so that the readers of a hot collection do not contend.
         if (credits[counter] < MAX_CREDIT) {
             credits[counter] += HIT_CREDIT;
         }

@@ -12,18 +12,25 @@ import java.util.function.BiPredicate;
  * moves, so the range is also extended on both sides, as far as that is {@link RocksRows#peek cheap}:
  *
  * <ul>
- *   <li>Ahead of the visit, by the rows that a queue's consumers will want next.
- *   <li>Behind its start, up to the next row. A visit after a push or a new top score begins in that gap.
+ *   <li>Ahead of the visit, by the rows that a queue's consumers will read next.
+ *   <li>Behind the start of the visit, up to the nearest row. A visit after a push or a new top score begins in that
+ *       gap.
  * </ul>
  */
 final class RangeLoad {
-    /** A few hundred typical elements. A longer visit continues in a further range, or in RocksDB. */
+    /**
+     * The maximum size of a cached range: a few hundred typical elements. A longer visit continues in a further range,
+     * or in RocksDB.
+     */
     private static final int MAX_BYTES = 64 << 10;
 
-    /** Two references, and the headers and the padding of two arrays. */
+    /** The heap overhead of a row in bytes: two references, and the headers and the padding of two arrays. */
     private static final int ROW_OVERHEAD = 56;
 
-    /** The range, its bounds, the headers of four arrays, and its place in a list. */
+    /**
+     * The heap overhead of a range in bytes: the range, its bounds, the headers of four arrays, and its place in a
+     * list.
+     */
     private static final int RANGE_OVERHEAD = 160;
 
     private final RocksRows stored;
@@ -32,7 +39,7 @@ final class RangeLoad {
     private final Deque<byte[]> keys = new ArrayDeque<>();
     private final Deque<byte[]> rows = new ArrayDeque<>();
 
-    // Invariant: keys and rows have all that RocksDB has in [from, to).
+    // Invariant: keys and rows contain every row that RocksDB has in [from, to).
     private byte[] from;
     private byte[] to;
 
@@ -42,7 +49,7 @@ final class RangeLoad {
     private boolean isFull;
 
     /**
-     * @param collection the range stays within these keys
+     * @param collection the keys of the collection, beyond which the range is not extended
      * @param rowsAhead the most rows to read beyond the end of the visit; at least 1
      */
     RangeLoad(RocksRows stored, Range collection, int rowsAhead) {
@@ -67,7 +74,7 @@ final class RangeLoad {
         return isStopped;
     }
 
-    /** What {@link #visit} has learned, if anything. */
+    /** The range that {@link #visit} has loaded; empty if its bounds enclose no keys. */
     Optional<CleanRange> result() {
         var bounds = new Range(from, to);
         return bounds.isEmpty()
@@ -111,7 +118,10 @@ final class RangeLoad {
         return true;
     }
 
-    /** Called when an iteration has passed all rows of the visited keys to {@link #add}. */
+    /**
+     * Extends the range to the far bound of {@code visited}, after an iteration has passed all rows of those keys to
+     * {@link #add}.
+     */
     private void reachEndOf(Range visited, boolean reverse) {
         if (isFull) {
             return;

@@ -29,7 +29,10 @@ final class Reclaimer {
             .setExclusiveManualCompaction(false)
             // Otherwise RocksDB could move a file with only a range tombstone to the last level without compacting it.
             .setBottommostLevelCompaction(CompactRangeOptions.BottommostLevelCompaction.kForceOptimized);
-    /** Skips files that contain only live rows. */
+    /**
+     * The options of {@link #reclaimAll}. Unlike {@link #options}, they do not force a rewrite of the last level, so
+     * files that contain only live rows are skipped.
+     */
     private final CompactRangeOptions optionsOfAll = new CompactRangeOptions().setExclusiveManualCompaction(false);
 
     private final ThreadPoolExecutor thread;
@@ -79,8 +82,9 @@ final class Reclaimer {
     }
 
     /**
-     * Aborts all compactions, the automatic ones too, because a manual compaction would wait for those however long they
-     * take. RocksDB can only be closed afterwards. Queued ranges are left to its automatic compaction after the next start.
+     * Aborts all compactions, the automatic ones too, because a manual compaction would wait for the automatic ones
+     * however long they take. Afterwards RocksDB is good for nothing but closing. Queued ranges are left to RocksDB's
+     * automatic compaction after the next start.
      */
     void stop() {
         synchronized (this) {

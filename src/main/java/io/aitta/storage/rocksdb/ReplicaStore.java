@@ -15,11 +15,14 @@ import java.util.OptionalLong;
 import java.util.function.Predicate;
 
 /**
- * The applied state of one replica. One thread applies and installs; any thread reads and takes snapshots meanwhile.
- * Errors and blocking: see {@link Store}.
+ * The applied state of one replica. One thread applies entries and installs snapshots. Any thread may read and open
+ * views meanwhile. Errors and blocking: see {@link Store}.
  */
 public interface ReplicaStore {
-    /** The index and term of the last applied entry; index 0 if there is none. Cheap. */
+    /**
+     * The apply state, with the index and term of the last applied entry; the index is 0 if no entry was applied.
+     * Cheap.
+     */
     ApplyStateRecord applyState();
 
     /**
@@ -33,13 +36,14 @@ public interface ReplicaStore {
         return true;
     }
 
-    /** Reads a row into the caches, which may evict it at any time. It changes the result of no read. */
+    /** Prefetches a row into the caches, which may evict it at any time. This never changes the result of a read. */
     default void load(byte[] rowKey) {}
 
     /**
-     * Sets the slots that the partition had before its first entry. Without this call they are all slots.
+     * Sets the slots that the partition had before its first entry. Without this call, the partition has all slots.
      *
-     * @param hasOrderedIndex whether to keep an {@link io.aitta.kv.OrderedIndex}; only with all slots
+     * @param hasOrderedIndex whether to keep an {@link io.aitta.kv.OrderedIndex}; allowed only if the partition has all
+     *     slots
      * @throws IllegalStateException if an entry has been applied
      */
     void bootstrap(SlotRange slots, boolean hasOrderedIndex);
@@ -47,11 +51,11 @@ public interface ReplicaStore {
     /**
      * Applies a data entry: its rows and the apply state change together, in memory and on disk.
      *
-     * <p>For a split, that batch also creates the child in the {@link Store}, with the same apply state but for its
-     * slots, and with a copy of the sessions. No other row moves. If the store has the child already, it is left as it
-     * is, and the departing rows are deleted.
+     * <p>For a split, the same write batch also creates the child replica in the {@link Store}, with the parent's apply
+     * state but its own slots, and with a copy of the write sessions. No other row moves. If the store has the child
+     * already, the child is left unchanged, and the parent's rows in the child's slots are deleted.
      *
-     * @param index the log index of the entry, which must be the next after the apply state's
+     * @param index the log index of the entry, which must be the applied index plus one
      * @param entry a serialized {@code aitta.record.v1.Effects}
      * @throws IllegalStateException if {@code index} is not the next one
      * @throws IllegalArgumentException if the entry does not decode
@@ -59,7 +63,8 @@ public interface ReplicaStore {
     void apply(long index, long term, byte[] entry);
 
     /**
-     * Advances the apply state past an entry that holds no data. {@code membership} is the group's as of this entry.
+     * Advances the apply state past an entry that holds no data. {@code membership} is the Raft group's membership as
+     * of this entry.
      */
     void skip(long index, long term, Membership membership);
 
@@ -80,7 +85,12 @@ public interface ReplicaStore {
         return get(gets, nowMillis, () -> {});
     }
 
-    /** @param onSnapshot called when that point in time is fixed, before any slow work; again if the read is repeated */
+    /**
+     * Like {@link #get(List, long)}, with a callback.
+     *
+     * @param onSnapshot called as soon as the point in time of the read is fixed, before any slow work. It is called
+     *     again if the read has to be repeated
+     */
     List<GetOutcome> get(List<GetOperation> gets, long nowMillis, Runnable onSnapshot);
 
     /**
@@ -89,7 +99,10 @@ public interface ReplicaStore {
      */
     View view();
 
-    /** Like {@link #view}, but it fills the block cache, which pays if it seeks much and reads little. */
+    /**
+     * Like {@link #view}, but the view's reads fill the block cache, which is worthwhile if it seeks often and reads
+     * little.
+     */
     default View cachingView() {
         return view();
     }
@@ -119,9 +132,9 @@ public interface ReplicaStore {
     long snapshotBytes();
 
     /**
-     * The next time when a key may expire, by the expiry index. It may be too early. Empty if no key will expire.
-     * Cheap, except for the first call after opening the store, a snapshot, or the removal or renewal of a key that
-     * expires.
+     * The earliest time in the expiry index, in Unix milliseconds; empty if the index has no entries. It may be earlier
+     * than any real expiry, because entries can be stale. Cheap, except for the first call after the store was opened,
+     * a snapshot was installed, or a key with an expiry time was removed or got a new time.
      */
     OptionalLong nextExpiryMillis();
 
@@ -132,13 +145,13 @@ public interface ReplicaStore {
 
     /** The rows as of one point in time. Not thread-safe. */
     interface View extends AutoCloseable {
-        /** The replica's apply state at that point. */
+        /** The replica's apply state at the view's point in time. */
         ApplyStateRecord applyState();
 
         /**
-         * Reads the selected keys with their values, as far as the view has their slots.
+         * Reads the selected keys with their values, leaving out the slots that the replica does not own.
          *
-         * @param after start after this key; null to start with the span
+         * @param after start after this key; null to start at the beginning of the selection's span
          * @param wanted keys for which this is false are skipped
          * @param maxRows at least 1
          * @param maxBytes approximate maximum size of keys and values; at least one row is returned, however large
@@ -155,9 +168,10 @@ public interface ReplicaStore {
                 long nowMillis);
 
         /**
-         * Reads all rows of collections and chunked strings, then all keys, each bucket by bucket. Expired ones are
-         * included. The rows of a packed collection come directly before its key instead, and their values have its type.
-         * They are in the same page as the key, even if that exceeds the page's limits.
+         * Reads all rows of collections and chunked strings, then all keys; both parts go bucket by bucket. Expired
+         * keys are included. The rows of a packed collection come directly before its key instead, and their values
+         * have the collection's type. These rows are in the same page as the key, even if that exceeds the page's
+         * limits.
          *
          * @param after the {@code next} of the previous page; null to start with the first row
          * @param maxRows at least 1
@@ -167,7 +181,10 @@ public interface ReplicaStore {
             return everything(Selection.of(KeySpan.ALL), after, maxRows, maxBytes);
         }
 
-        /** As above, for the keys of a selection that is not ordered. Slots that the replica lacks are left out. */
+        /**
+         * Like {@link #everything(ByteString, int, int)}, for the keys of a selection, which must not be ordered. Slots
+         * that the replica does not own are left out.
+         */
         Page everything(Selection selection, ByteString after, int maxRows, int maxBytes);
 
         /**
@@ -192,8 +209,8 @@ public interface ReplicaStore {
     }
 
     /**
-     * @param field null: the row is that of the key itself; otherwise it is a field of the key's hash, with the field's
-     *     value
+     * @param field null for the row of the key itself. Otherwise the stored name of a row of the key's collection or
+     *     chunked string, and {@code value} has that row's value
      */
     record Row(ByteString key, ByteString field, Value value) {
         public Row(ByteString key, Value value) {
@@ -214,13 +231,13 @@ public interface ReplicaStore {
 
     /**
      * @param expiring how many of the keys have a time to live
-     * @param meanTtlMillis the mean time that those have left; 0 if there are none
+     * @param meanTtlMillis the mean remaining time to live of those keys; 0 if no key has one
      * @param exact whether all keys were counted
      */
     record Estimate(long keys, long bytes, long expiring, long meanTtlMillis, boolean exact) {
         public static final Estimate EMPTY = new Estimate(0, 0, 0, 0, true);
 
-        /** The estimate for the keys of both. */
+        /** The combined estimate for the keys of this and another estimate, which must not overlap. */
         public Estimate plus(Estimate other) {
             long allExpiring = expiring + other.expiring;
             double ttlMillis = (double) expiring * meanTtlMillis + (double) other.expiring * other.meanTtlMillis;
@@ -243,7 +260,7 @@ public interface ReplicaStore {
      */
     record Chunk(byte[] rows, byte[] lastRow, boolean isLast, int checksum) {}
 
-    /** Rows of a snapshot that are not live yet. Readers do not see them before they are installed. */
+    /** The rows of an incoming snapshot. Readers do not see them before they are installed. */
     interface Staging {
         /**
          * Writes the next rows. Now and then this fsyncs a file, which may take a while.
@@ -255,8 +272,8 @@ public interface ReplicaStore {
         void write(Chunk chunk);
 
         /**
-         * Atomically replaces the live data with the staged rows. A crash before the next {@link Store#flush} may
-         * undo that as a whole. That flush also frees the space of the replaced rows.
+         * Atomically replaces the live data with the staged rows. A crash before the next {@link Store#flush} may undo
+         * the installation, but only as a whole. That flush also frees the space of the replaced rows.
          *
          * @param applyState the complete apply state of the snapshot; only its data id is ignored
          * @throws IllegalStateException if the last chunk was not written, or the staging has ended

@@ -8,7 +8,7 @@ import org.rocksdb.DBOptions;
 import org.rocksdb.InfoLogLevel;
 import org.rocksdb.Options;
 
-/** Creates the options that the Java API of RocksDB cannot set directly, with the basic ones. */
+/** Creates RocksDB's base options, including one that its Java API cannot set directly. */
 final class RocksOptions {
     private RocksOptions() {}
 
@@ -19,7 +19,7 @@ final class RocksOptions {
      *     for each prefix
      */
     static Options create(int prefixBytes) {
-        // The Java API has no setter for this option. With removed ranges, it needs RocksDB 9.2 or newer.
+        // The Java API has no setter for this option. Combining it with range deletions needs RocksDB 9.2 or newer.
         var hints = new Properties();
         hints.put("memtable_insert_with_hint_prefix_extractor", "rocksdb.CappedPrefix." + prefixBytes);
         try (var database = new DBOptions();

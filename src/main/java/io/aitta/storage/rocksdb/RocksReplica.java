@@ -39,7 +39,10 @@ import org.rocksdb.WriteBatch;
  * take away rows that readers may use. They hold the write lock briefly, and a read that overlaps with them is repeated.
  */
 final class RocksReplica implements ReplicaStore {
-    /** Their rows are read before their size is known. */
+    /**
+     * The maximum number of gets that are served by one multi-get. It is limited because a multi-get reads all its rows
+     * before their size is known.
+     */
     private static final int MAX_GETS_AT_ONCE = 256;
 
     private final PartitionId partition;
@@ -52,7 +55,7 @@ final class RocksReplica implements ReplicaStore {
     private volatile ExpiryIndex expiry = new ExpiryIndex();
     private volatile boolean dropped;
 
-    /** Held while the apply state changes, unless the write lock is. */
+    /** Held while the apply state changes, except by changes that hold the write lock of {@link #rows} instead. */
     private final ReentrantLock applyLock = new ReentrantLock();
 
     RocksReplica(PartitionId partition, ApplyStateRecord applyState, RocksStore store, RowCache cache) {
@@ -109,7 +112,7 @@ final class RocksReplica implements ReplicaStore {
             if (applyState().getAppliedIndex() > 0) {
                 throw new IllegalStateException(partition + " has applied entries, so only its log changes its slots");
             }
-            move(applyState().toBuilder()
+            writeApplyState(applyState().toBuilder()
                     .setSlots(SlotRanges.encode(slots))
                     .setOrderedIndex(hasOrderedIndex)
                     .build());
@@ -121,7 +124,7 @@ final class RocksReplica implements ReplicaStore {
     public void apply(long index, long term, byte[] entry) {
         var effects = EffectsCodec.decode(entry);
         if (effects.hasSplit()) {
-            engine.guard().inside("split a replica", () -> {
+            engine.guard().call("split a replica", () -> {
                 split(index, term, effects);
                 return null;
             });
@@ -140,14 +143,17 @@ final class RocksReplica implements ReplicaStore {
     private void split(long index, long term, Effects effects) throws RocksDBException {
         var departing = RowKeys.rowsOf(
                 applyState().getDataId(), SlotRanges.decode(effects.getSplit().getSlots()));
-        if (!takingRowsAway(() -> divide(index, term, effects, departing))) {
+        if (!withWriteLock(() -> writeSplit(index, term, effects, departing))) {
             engine.flush();
             engine.reclaim(departing);
         }
     }
 
-    /** Returns whether the child was created. If it exists, the departing rows are deleted. */
-    private boolean divide(long index, long term, Effects effects, RowKeys.Range departingRows)
+    /**
+     * Writes the batch of a split, and returns whether it has created the child. If the child exists already, the batch
+     * deletes this replica's rows in the child's slots instead.
+     */
+    private boolean writeSplit(long index, long term, Effects effects, RowKeys.Range departingRows)
             throws RocksDBException {
         var child = partition.sibling(effects.getSplit().getChild());
         var departing = SlotRanges.decode(effects.getSplit().getSlots());
@@ -158,16 +164,16 @@ final class RocksReplica implements ReplicaStore {
         try (var batch = new WriteBatch()) {
             Rows.add(written, next.getDataId(), batch);
             boolean isCreated = store.addIfAbsent(child, () -> {
-                var born = next.toBuilder()
+                var childState = next.toBuilder()
                         .setSlots(SlotRanges.encode(departing))
                         .setForkIndex(index)
                         .clearSplits()
                         .clearLeaving()
                         .build();
                 Rows.add(copyOfSessions(written.over(rows()), departing.firstBucket()), next.getDataId(), batch);
-                batch.put(RowKeys.applyState(child), born.toByteArray());
+                batch.put(RowKeys.applyState(child), childState.toByteArray());
                 cached.commit(batch, next);
-                return born;
+                return childState;
             });
             if (!isCreated) {
                 batch.deleteRange(departingRows.from(), departingRows.to());
@@ -192,7 +198,7 @@ final class RocksReplica implements ReplicaStore {
             var nodes = io.aitta.proto.record.v1.Membership.newBuilder();
             membership.voters().forEach(voter -> nodes.addVoters(voter.value()));
             membership.learners().forEach(learner -> nodes.addLearners(learner.value()));
-            move(nextApplyState(index, term).setMembership(nodes).build());
+            writeApplyState(nextApplyState(index, term).setMembership(nodes).build());
             return null;
         });
     }
@@ -200,12 +206,12 @@ final class RocksReplica implements ReplicaStore {
     @Override
     public void leave() {
         withApplyLock("mark a replica as leaving", () -> {
-            move(applyState().toBuilder().setLeaving(true).build());
+            writeApplyState(applyState().toBuilder().setLeaving(true).build());
             return null;
         });
     }
 
-    private void move(ApplyStateRecord next) throws RocksDBException {
+    private void writeApplyState(ApplyStateRecord next) throws RocksDBException {
         cached.write(new RowBatch(), next);
     }
 
@@ -223,7 +229,7 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, Runnable onSnapshot) {
-        return reading("read keys", () -> {
+        return withOptimisticRead("read keys", () -> {
             if (gets.size() > MAX_GETS_AT_ONCE || !gets.stream().allMatch(Queries::needsOnlyValue)) {
                 return getOneByOne(gets, nowMillis, onSnapshot);
             }
@@ -237,10 +243,11 @@ final class RocksReplica implements ReplicaStore {
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             onSnapshot.run();
             for (int i = 0; i < rows.size(); i++) {
-                // Decoding copies the value, so each row is dropped at once.
+                // Decoding copies the value, so release each raw row at once, to keep only one copy on the heap.
                 var stored = decode(rows.set(i, null));
                 if (Queries.needsChunks(gets.get(i), stored)) {
-                    // The chunks must be as old as their header, so everything is read again from a snapshot.
+                    // The chunks must be from the same point in time as their header, so everything is read again from
+                    // a snapshot.
                     return getOneByOne(gets, nowMillis, onSnapshot);
                 }
                 outcomes.add(Queries.serve(gets.get(i), stored, nowMillis));
@@ -250,12 +257,13 @@ final class RocksReplica implements ReplicaStore {
     }
 
     /**
-     * Serves reads that need further rows, or do not return the value. They run one after the other, up to
-     * {@link Queries#maxBytes}. All rows are read as of one point in time. The RocksDB snapshot does not protect
-     * rows whose files are removed, but {@link #reading} then repeats the read.
+     * Serves the reads that a multi-get cannot, such as those that need more than their key's row. They run one after
+     * the other, until their results exceed {@link Queries#maxBytes}. All rows are read as of one point in time. The
+     * RocksDB snapshot does not protect rows whose files are removed, but {@link #withOptimisticRead} then repeats the
+     * read.
      */
     private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis, Runnable onSnapshot) {
-        // Before the snapshot, so that the snapshot has all writes up to this revision.
+        // Read the revision before taking the snapshot, so that the snapshot has all writes up to this revision.
         long revision = applyState().getRevision();
         return cached.atSnapshot(reader -> {
             onSnapshot.run();
@@ -278,23 +286,26 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public View view() {
-        return changing("begin a view", () -> store.viewOf(snapshot(false)));
+        return withReadLock("begin a view", () -> store.viewOf(snapshot(false)));
     }
 
     @Override
     public View cachingView() {
-        return changing("begin a view", () -> store.viewOf(snapshot(true)));
+        return withReadLock("begin a view", () -> store.viewOf(snapshot(true)));
     }
 
     @Override
     public View transferView() {
-        return changing("begin a view", () -> {
+        return withReadLock("begin a view", () -> {
             cached.writeBack();
             return store.viewOf(RowSnapshot.renewable(engine, partition));
         });
     }
 
-    /** Reads RocksDB alone, after a write-back. So a view that stays open for long keeps no rows in the heap. */
+    /**
+     * Writes the dirty rows back, and opens a snapshot that reads only RocksDB. So a view that stays open for long
+     * keeps no rows in the heap.
+     */
     private RowSnapshot snapshot(boolean fillsCache) throws RocksDBException {
         cached.writeBack();
         return new RowSnapshot(engine, partition, fillsCache);
@@ -307,8 +318,8 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public Estimate estimate(Selection selection, long nowMillis) {
-        return engine.guard().inside("estimate a size", () -> {
-            try (var snapshot = changing("estimate a size", () -> snapshot(true))) {
+        return engine.guard().call("estimate a size", () -> {
+            try (var snapshot = withReadLock("estimate a size", () -> snapshot(true))) {
                 return SpanEstimate.of(engine, snapshot, selection, nowMillis);
             }
         });
@@ -316,7 +327,7 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public long snapshotBytes() {
-        return changing(
+        return withReadLock(
                 "estimate the size of a snapshot",
                 () -> Engine.withRanges(List.of(RowKeys.rowsOf(applyState())), ranges -> {
                     long inFiles = engine.approximateFileBytes(ranges)[0];
@@ -327,12 +338,12 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public OptionalLong nextExpiryMillis() {
-        return changing("read what expires next", () -> expiry.next(rows(), SlotRanges.of(applyState())));
+        return withReadLock("read what expires next", () -> expiry.next(rows(), SlotRanges.of(applyState())));
     }
 
     @Override
     public Staging stage() {
-        requireThere();
+        requireNotDropped();
         var next = new StagedSnapshot(engine, this, store.newDataId(), store.stagingSizes);
         replaceStaging(next);
         return next;
@@ -347,9 +358,12 @@ final class RocksReplica implements ReplicaStore {
         Optional.ofNullable(staging.get()).ifPresent(StagedSnapshot::closeFile);
     }
 
-    /** Makes the rows of a snapshot valid, and deletes all previous rows. Called inside the guard. */
+    /**
+     * Installs a staged snapshot: commits its apply state, which names the staged data id, and deletes all previous
+     * rows in the same batch. Called inside the guard.
+     */
     void switchTo(ApplyStateRecord next) throws RocksDBException {
-        takingRowsAway(() -> {
+        withWriteLock(() -> {
             var replaced = RowKeys.rowsOf(applyState());
             try (var batch = new WriteBatch()) {
                 batch.deleteRange(replaced.from(), replaced.to());
@@ -361,9 +375,9 @@ final class RocksReplica implements ReplicaStore {
         });
     }
 
-    /** Called inside the guard. */
+    /** Deletes the replica's apply state and rows durably, and frees their space. Called inside the guard. */
     void drop() throws RocksDBException {
-        var removed = takingRowsAway(() -> {
+        var removed = withWriteLock(() -> {
             var owned = RowKeys.rowsOf(applyState());
             try (var batch = new WriteBatch()) {
                 batch.delete(RowKeys.applyState(partition));
@@ -380,24 +394,27 @@ final class RocksReplica implements ReplicaStore {
     }
 
     /** Runs an action that writes to RocksDB directly, and excludes readers and other changes. */
-    private <T> T takingRowsAway(CloseGuard.Action<T> action) throws RocksDBException {
-        // Readers need not wait for this part.
+    private <T> T withWriteLock(CloseGuard.Action<T> action) throws RocksDBException {
+        // Do most of the write-back before taking the lock, so that readers need not wait for it.
         cached.writeBack();
         long stamp = rows.writeLock();
         try {
-            requireThere();
+            requireNotDropped();
             return cached.writeThrough(action);
         } finally {
             rows.unlockWrite(stamp);
         }
     }
 
-    /** Runs an action while preventing the rows from being removed. Does not block readers. */
-    private <T> T changing(String doing, CloseGuard.Action<T> action) {
-        return engine.guard().inside(doing, () -> {
+    /**
+     * Runs an action inside the guard and under the read lock, so that no split, snapshot or drop removes rows
+     * meanwhile. Does not block readers.
+     */
+    private <T> T withReadLock(String doing, CloseGuard.Action<T> action) {
+        return engine.guard().call(doing, () -> {
             long stamp = rows.readLock();
             try {
-                requireThere();
+                requireNotDropped();
                 return action.run();
             } finally {
                 rows.unlockRead(stamp);
@@ -405,9 +422,9 @@ final class RocksReplica implements ReplicaStore {
         });
     }
 
-    /** Like {@link #changing}, but also excludes concurrent changes to the apply state. */
+    /** Like {@link #withReadLock}, but also excludes concurrent changes to the apply state. */
     private <T> T withApplyLock(String doing, CloseGuard.Action<T> action) {
-        return changing(doing, () -> {
+        return withReadLock(doing, () -> {
             applyLock.lock();
             try {
                 return action.run();
@@ -417,15 +434,15 @@ final class RocksReplica implements ReplicaStore {
         });
     }
 
-    private <T> T reading(String doing, CloseGuard.Action<T> action) {
-        return engine.guard().inside(doing, () -> {
+    private <T> T withOptimisticRead(String doing, CloseGuard.Action<T> action) {
+        return engine.guard().call(doing, () -> {
             while (true) {
                 long stamp = rows.tryOptimisticRead();
                 if (stamp == 0) {
                     // Waits for the writer, but keeps no lock: a slow read must not hold up the next split.
                     stamp = rows.tryConvertToOptimisticRead(rows.readLock());
                 }
-                requireThere();
+                requireNotDropped();
                 T result = action.run();
                 if (rows.validate(stamp)) {
                     return result;
@@ -438,7 +455,7 @@ final class RocksReplica implements ReplicaStore {
         return dropped;
     }
 
-    void requireThere() {
+    void requireNotDropped() {
         if (dropped) {
             throw new StoreException("the replica of " + partition + " was dropped from this node");
         }

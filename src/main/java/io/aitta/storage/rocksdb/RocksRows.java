@@ -18,7 +18,10 @@ import org.rocksdb.Status;
  */
 final class RocksRows implements RowReader {
 
-    /** Small keys and rows pass through a buffer, because allocating an array in native code costs more than a copy. */
+    /**
+     * The size of the buffer through which small keys and rows are read, because allocating an array in native code
+     * costs more than a copy.
+     */
     private static final int BUFFER_BYTES = 512;
 
     /** The most tombstones and overwritten rows that {@link #peek} steps over to reach the next row. */
@@ -29,7 +32,10 @@ final class RocksRows implements RowReader {
         T with(ReadOptions options) throws RocksDBException;
     }
 
-    /** Whether a row that needs a file fails with {@link NotCached}: see {@link DiskLatency#withoutWaiting}. */
+    /**
+     * Whether reading a row that is not in RocksDB's memtables or block cache throws {@link NotCached}, instead of
+     * reading a file: see {@link DiskLatency#withoutWaiting}.
+     */
     final boolean readsOnlyCaches;
 
     private final Engine engine;
@@ -45,12 +51,13 @@ final class RocksRows implements RowReader {
 
     @Override
     public byte[] get(byte[] key) {
-        return engine.guard().inside("read a row", () -> getAll(List.of(key)).get(0));
+        return engine.guard().call("read a row", () -> getAll(List.of(key)).get(0));
     }
 
     /**
-     * Reads rows, with null where there is none. They are from one point in time unless {@link #readsOnlyCaches}. Called
-     * inside the guard. Several rows can be read only with {@link Engine#newest}.
+     * Reads rows, with null where there is none. They are from one point in time unless {@link #readsOnlyCaches}.
+     * Called inside the guard. More than one key is allowed only if this reader's options are {@link Engine#newest},
+     * because the multi-get ignores snapshots.
      */
     List<byte[]> getAll(List<byte[]> keys) throws RocksDBException {
         var rows = new ArrayList<byte[]>(keys.size());
@@ -97,14 +104,18 @@ final class RocksRows implements RowReader {
         }
     }
 
-    /** Uses keyMayExist first, because a get reports a miss by an exception, which costs several times the lookup. */
+    /**
+     * Reads a row only from RocksDB's caches, or throws {@link NotCached}. It tries keyMayExist first, because a get
+     * reports a cache miss by an exception, which costs several times as much as the lookup.
+     */
     private byte[] getCached(byte[] stored) throws RocksDBException {
         var found = new Holder<byte[]>();
         boolean mayExist = engine.db().keyMayExist(options, stored, found);
         if (mayExist && found.getValue() == null) {
             throw new NotCached();
         }
-        // The result of keyMayExist has no status, so an absent or empty row could also stand for an error.
+        // The result of keyMayExist has no status, so an absent or empty row could also stand for an error. A get
+        // confirms these two results.
         return mayExist && found.getValue().length > 0
                 ? found.getValue()
                 : fromCaches(cached -> engine.get(cached, stored));
@@ -125,7 +136,7 @@ final class RocksRows implements RowReader {
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         byte[] buffer = new byte[BUFFER_BYTES];
         Read<Boolean> visit = chosen -> {
-            // Only the seek is timed, because the timers make each step of an iterator half as slow again.
+            // Only the seek is timed, because the timers make each step of an iterator take 50 % longer.
             var seek = FileReadTimer.start(engine);
             try {
                 return engine.visit(chosen, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, row -> {
@@ -136,12 +147,12 @@ final class RocksRows implements RowReader {
                 seek.stop();
             }
         };
-        return engine.guard().inside("read rows", () -> readsOnlyCaches ? fromCaches(visit) : visit.with(options));
+        return engine.guard().call("read rows", () -> readsOnlyCaches ? fromCaches(visit) : visit.with(options));
     }
 
     /**
-     * As {@link #visit}, for rows that nobody has asked for yet. It never waits for the disk: it stops before a block that is
-     * not cached, in a long run of tombstones, and before a row that is too large for the row cache.
+     * As {@link #visit}, for reading ahead. It never waits for the disk: it stops before a block that is not cached, in
+     * a long run of tombstones, and before a row that is too large for the row cache.
      *
      * @return whether the iteration has stopped before the end of the range, for any reason
      */
@@ -151,7 +162,7 @@ final class RocksRows implements RowReader {
         byte[] buffer = new byte[BUFFER_BYTES];
         Engine.Visitor whileSmall = row ->
                 row.value(buffer) <= RowCache.MAX_CLEAN_ROW_BYTES && visitor.test(key(row, buffer), value(row, buffer));
-        return engine.guard().inside("read rows ahead", () -> {
+        return engine.guard().call("read rows ahead", () -> {
             try {
                 return fromCaches(cached -> engine.visit(
                         cached.setMaxSkippableInternalKeys(MAX_PEEK_SKIPS), from, to, reverse, whileSmall));

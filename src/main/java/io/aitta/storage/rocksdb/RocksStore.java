@@ -29,7 +29,8 @@ import org.rocksdb.WriteBatch;
  * The RocksDB implementation of {@link Store}. This class tracks the replicas and their data ids ({@link RowKeys}).
  * {@link RocksReplica} manages the rows, {@link RowCache} keeps the hot ones in the heap, and {@link Engine} wraps RocksDB.
  *
- * <p>Memory: at most the three sizes given to {@link #open}, and the sessions of the partitions written to.
+ * <p>Memory: at most the three sizes given to {@link #open}, and the write sessions of the partitions that are written
+ * to.
  */
 public final class RocksStore implements Store {
     /** The version of the on-disk format. A store of another version is rejected. */
@@ -46,10 +47,13 @@ public final class RocksStore implements Store {
     private final Set<RowSnapshot> openSnapshots = ConcurrentHashMap.newKeySet();
     private final AtomicInteger lastDataId = new AtomicInteger();
 
-    /** The rows that snapshots have replaced since the last flush. A crash would make them valid again. */
+    /**
+     * The key ranges whose rows were replaced by snapshots since the last flush. Their files must stay until the next
+     * flush, because a crash would undo the installation and make these rows valid again.
+     */
     private final Set<RowKeys.Range> replacedRows = ConcurrentHashMap.newKeySet();
 
-    /** Tests make them smaller. */
+    /** The memtable and file sizes for incoming snapshots. Tests make them smaller. */
     volatile StagedSnapshot.Sizes stagingSizes = StagedSnapshot.Sizes.DEFAULT;
 
     private volatile long extraReserveBytes;
@@ -69,18 +73,18 @@ public final class RocksStore implements Store {
         return workMemory;
     }
 
-    /** The use of {@link HeapShare#LARGE_READS}, in bytes. */
+    /** How many bytes of {@link HeapShare#LARGE_READS} are in use. */
     public long largeReadBytes() {
         return workMemory.usedBytes();
     }
 
-    /** The use of {@link HeapShare#ROW_CACHE}, in bytes. */
+    /** How many bytes of {@link HeapShare#ROW_CACHE} are in use. */
     public long rowCacheBytes() {
         var statistics = cache.statistics();
         return statistics.cleanBytes() + statistics.dirtyBytes();
     }
 
-    /** Whether this store's reads wait for the disk. */
+    /** The object that tracks whether this store's disk is slow, and lets threads avoid waiting for it. */
     public DiskLatency diskLatency() {
         return engine.latency();
     }
@@ -112,14 +116,14 @@ public final class RocksStore implements Store {
 
     /**
      * Opens a store outside of a node. Corrupt data only fails the call that finds it. The row cache is as large as the
-     * block cache, and has no thread of its own, so a simulation can be repeated.
+     * block cache, and has no thread of its own, so simulations are reproducible.
      */
     public static RocksStore open(Path directory, long blockCacheBytes, long writeBufferBytes) {
         var engine = Engine.open(directory, blockCacheBytes, writeBufferBytes, new Corruption());
         return open(new RowCache(engine, blockCacheBytes, Runnable::run), Duration.ofNanos(TimeLimit.DEFAULT_NANOS));
     }
 
-    /** Without a row cache. */
+    /** Opens a store without a row cache. */
     static RocksStore open(Engine engine, Duration executionTime) {
         return open(new RowCache(engine, 0, Runnable::run), executionTime);
     }
@@ -127,7 +131,7 @@ public final class RocksStore implements Store {
     static RocksStore open(RowCache cache, Duration executionTime) {
         var store = new RocksStore(cache, executionTime);
         try {
-            store.engine.guard().inside("be opened", () -> {
+            store.engine.guard().call("be opened", () -> {
                 store.load();
                 return null;
             });
@@ -173,7 +177,10 @@ public final class RocksStore implements Store {
         replicas.put(partition, new RocksReplica(partition, applyState, this, cache));
     }
 
-    /** Removes the rows of no replica, as from an incomplete snapshot. Their data ids may then be used again. */
+    /**
+     * Removes the rows that belong to no replica, such as those of an incomplete snapshot. Their data ids may then be
+     * used again.
+     */
     private void removeLeftovers() throws RocksDBException {
         var owned = new TreeMap<byte[], byte[]>(Arrays::compareUnsigned);
         replicas.values().stream()
@@ -198,7 +205,7 @@ public final class RocksStore implements Store {
     public ReplicaStore replica(PartitionId partition) {
         RocksReplica replica;
         while ((replica = replicas.get(partition)) == null) {
-            engine.guard().inside("create a replica", () -> addIfAbsent(partition, () -> writeEmpty(partition)));
+            engine.guard().call("create a replica", () -> addIfAbsent(partition, () -> writeEmpty(partition)));
         }
         return replica;
     }
@@ -216,9 +223,9 @@ public final class RocksStore implements Store {
     }
 
     /**
-     * Creates a replica, unless it exists. Called inside the guard.
+     * Creates a replica unless it exists, and returns whether it was created. Called inside the guard.
      *
-     * @param write writes its apply state, and returns it
+     * @param write writes the new replica's apply state to RocksDB, and returns that state
      */
     synchronized boolean addIfAbsent(PartitionId partition, CloseGuard.Action<ApplyStateRecord> write)
             throws RocksDBException {
@@ -229,7 +236,10 @@ public final class RocksStore implements Store {
         return true;
     }
 
-    /** A view that is closed with the store at the latest. */
+    /**
+     * Wraps a snapshot in a view. If the caller has not closed the view when the store closes, the store closes the
+     * snapshot.
+     */
     ReplicaStore.View viewOf(RowSnapshot snapshot) {
         openSnapshots.add(snapshot);
         return new RocksView(engine.guard(), snapshot, openSnapshots::remove);
@@ -247,7 +257,7 @@ public final class RocksStore implements Store {
 
     @Override
     public void flush() {
-        engine.guard().inside("flush", () -> {
+        engine.guard().call("flush", () -> {
             var replaced = List.copyOf(replacedRows);
             cache.writeBack();
             engine.flush();
@@ -282,7 +292,7 @@ public final class RocksStore implements Store {
     }
 
     private void drop(PartitionId partition, RocksReplica existing) {
-        engine.guard().inside("drop a replica", () -> {
+        engine.guard().call("drop a replica", () -> {
             try {
                 existing.drop();
             } finally {
@@ -300,16 +310,16 @@ public final class RocksStore implements Store {
     }
 
     /**
-     * Writes an existing row again. If a write has failed before, also flushes it to the disk. Blocks as long as the
-     * disk does.
+     * Tests whether the store accepts writes, by rewriting its format row. If an earlier write has failed, also flushes
+     * to the disk. Blocks if the disk hangs.
      *
      * @throws StoreException if it fails, or the store is closed
      */
     void tryWriting() {
-        engine.guard().inside("be written to", () -> {
-            try (var something = new WriteBatch()) {
-                something.put(RowKeys.FORMAT, toBytes(FORMAT));
-                engine.tryAgain(something);
+        engine.guard().call("be written to", () -> {
+            try (var probe = new WriteBatch()) {
+                probe.put(RowKeys.FORMAT, toBytes(FORMAT));
+                engine.writeProbe(probe);
             }
             return null;
         });
@@ -318,20 +328,23 @@ public final class RocksStore implements Store {
     /** See {@link Engine#sizeCompactionsFor}. */
     void sizeCompactionsFor(long storeBytes) {
         extraReserveBytes = CompactionSizing.extraReserveBytes(storeBytes);
-        engine.guard().inside("adapt its compactions to its size", () -> {
+        engine.guard().call("adapt its compactions to its size", () -> {
             engine.sizeCompactionsFor(storeBytes);
             return null;
         });
     }
 
-    /** What this store's compactions add to the reserve of its disk, in bytes. Never blocks. */
+    /**
+     * How many bytes are added to the disk reserve for the compactions of this store: see {@link CompactionSizing}.
+     * Never blocks.
+     */
     public long extraReserveBytes() {
         return extraReserveBytes;
     }
 
     /** Frees the space of deleted data now, in the background, instead of only after many further writes. */
     public void compact() {
-        engine.guard().inside("reclaim space", () -> {
+        engine.guard().call("reclaim space", () -> {
             cache.writeBack();
             engine.compact();
             return null;
@@ -340,22 +353,22 @@ public final class RocksStore implements Store {
 
     @Override
     public long sizeBytes() {
-        return engine.guard().inside("report its size", engine::sizeBytes);
+        return engine.guard().call("report its size", engine::sizeBytes);
     }
 
     @Override
     public double backlog() {
-        return engine.guard().inside("report its backlog", engine::backlog);
+        return engine.guard().call("report its backlog", engine::backlog);
     }
 
     @Override
     public StoreStatistics statistics() {
-        return engine.guard().inside("report its statistics", () -> engine.statistics(cache.statistics()));
+        return engine.guard().call("report its statistics", () -> engine.statistics(cache.statistics()));
     }
 
     @Override
     public Map<PartitionId, Long> replicaBytes() {
-        return engine.guard().inside("report the sizes of its replicas", () -> {
+        return engine.guard().call("report the sizes of its replicas", () -> {
             var bytes = new HashMap<PartitionId, Long>();
             for (var replica : replicas.entrySet()) {
                 var keys = List.of(RowKeys.rowsOf(replica.getValue().applyState()));
@@ -379,7 +392,7 @@ public final class RocksStore implements Store {
                 .toList();
         long[] dirty = replica.dirtyBytes();
         long[] bytes = engine.guard()
-                .inside("report the sizes of buckets", () -> Engine.withRanges(buckets, engine::approximateSizes));
+                .call("report the sizes of buckets", () -> Engine.withRanges(buckets, engine::approximateSizes));
         Arrays.setAll(bytes, i -> bytes[i] + dirty[slots.firstBucket() + i]);
         return Longs.max(bytes);
     }

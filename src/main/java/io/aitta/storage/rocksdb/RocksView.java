@@ -27,7 +27,7 @@ import org.rocksdb.RocksDBException;
 /** A point-in-time view of a replica, used for scans and snapshot transfers. */
 final class RocksView implements ReplicaStore.View {
     /** The maximum number of rows that one call of a scan skips. */
-    static final int PASSED_OVER = 10_000;
+    static final int MAX_SKIPPED_ROWS = 10_000;
     /** The approximate size of the rows that one call of a scan reads, even if it returns only their keys. */
     static final int READ_BYTES = 16 << 20;
 
@@ -36,7 +36,10 @@ final class RocksView implements ReplicaStore.View {
     private final Consumer<RowSnapshot> onClose;
     /** Whether {@link #readInto} has been called. */
     private boolean isBegun;
-    /** The last row that {@link #next} has returned, if the iterator is just behind it; otherwise null. */
+    /**
+     * The key of the last row that {@link #next} has returned, if the iterator is positioned directly after that row;
+     * otherwise null.
+     */
     private byte[] lastRowRead;
 
     RocksView(CloseGuard guard, RowSnapshot snapshot, Consumer<RowSnapshot> onClose) {
@@ -60,7 +63,7 @@ final class RocksView implements ReplicaStore.View {
             boolean keysOnly,
             long nowMillis) {
         if (selection.fromRandomKey()) {
-            var rest = guard.inside("seek a random key", () -> RandomSeek.resolve(snapshot, selection));
+            var rest = guard.call("seek a random key", () -> RandomSeek.resolve(snapshot, selection));
             return scan(rest, after, wanted, maxRows, maxBytes, keysOnly, nowMillis);
         }
         var scan = OrderedIndex.serves(applyState(), selection)
@@ -70,16 +73,16 @@ final class RocksView implements ReplicaStore.View {
                         OrderedIndex.select(selection.span()),
                         after == null ? null : OrderedIndex.row(after))
                 : new BucketScan(snapshot, RowLayout.VALUE, selection, after == null ? null : RowLayout.value(after));
-        return guard.inside("scan", () -> {
+        return guard.call("scan", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
             long readBytes = 0;
-            int passedOver = 0;
+            int skipped = 0;
             ByteString last = null;
             while (scan.next()) {
                 var key = RowLayout.keyIn(snapshot.rowKey());
                 boolean isFull = rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes;
-                if (isFull || passedOver == PASSED_OVER || readBytes >= READ_BYTES) {
+                if (isFull || skipped == MAX_SKIPPED_ROWS || readBytes >= READ_BYTES) {
                     return new ReplicaStore.Page(rows, last);
                 }
                 last = key;
@@ -89,7 +92,7 @@ final class RocksView implements ReplicaStore.View {
                 var stored = row == null ? null : Rows.parse(StoredValue.parser(), row);
                 var value = row == null ? null : Value.of(keysOnly ? Chunks.withoutBytes(stored) : stored);
                 if (value == null || Expiry.isExpired(stored, nowMillis)) {
-                    passedOver++;
+                    skipped++;
                 } else {
                     if (!keysOnly && Chunks.isChunked(stored)) {
                         value = assembled(key, stored);
@@ -108,7 +111,7 @@ final class RocksView implements ReplicaStore.View {
         var span = selection.span();
         var ofFields = new Selection(
                 new KeySpan(FieldKey.boundOf(span.from()), FieldKey.boundOf(span.to())), selection.slots(), false);
-        return guard.inside("read everything", () -> {
+        return guard.call("read everything", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
             byte[] last = after == null ? null : after.toByteArray();
@@ -132,7 +135,10 @@ final class RocksView implements ReplicaStore.View {
         });
     }
 
-    /** The key at which the snapshot is, after the rows that are packed in its header. */
+    /**
+     * The rows for the key at the snapshot's current position: first the rows that are packed in its header, if any,
+     * and then the key's own row.
+     */
     private List<ReplicaStore.Row> keyWithPackedRows() {
         var key = RowLayout.keyIn(snapshot.rowKey());
         var stored = Rows.parse(StoredValue.parser(), snapshot.value());
@@ -157,7 +163,10 @@ final class RocksView implements ReplicaStore.View {
                 field.key(), field.name(), new Value(stored.getValue().toByteArray(), 0, 0));
     }
 
-    /** The chunked string at whose header the snapshot is. It is there again afterwards. */
+    /**
+     * Assembles a chunked string. The snapshot must be positioned at the string's header, and is positioned there again
+     * afterwards.
+     */
     private Value assembled(ByteString key, StoredValue stored) throws RocksDBException {
         byte[] header = snapshot.rowKey();
         var prefix = FieldKey.prefixOf(key);
@@ -181,8 +190,8 @@ final class RocksView implements ReplicaStore.View {
 
     @Override
     public ReplicaStore.Chunk next(byte[] afterRow, int maxBytes) {
-        return guard.inside("read a snapshot", () -> {
-            // A seek would read the index again, and end RocksDB's readahead.
+        return guard.call("read a snapshot", () -> {
+            // Seek only if necessary, because a seek reads the index again and resets RocksDB's readahead.
             if (snapshot.renewIfFilesChanged() || afterRow == null || !Arrays.equals(afterRow, lastRowRead)) {
                 seekAfter(afterRow);
             }
@@ -211,7 +220,7 @@ final class RocksView implements ReplicaStore.View {
 
     @Override
     public boolean readInto(ContentDigest digest, int maxBytes) {
-        return guard.inside("read a snapshot", () -> {
+        return guard.call("read a snapshot", () -> {
             if (!isBegun) {
                 seekAfter(null);
                 isBegun = true;
@@ -225,7 +234,10 @@ final class RocksView implements ReplicaStore.View {
         });
     }
 
-    /** Starts to iterate over the rows of all types. */
+    /**
+     * Seeks to the first row after a key, or to the replica's first row for null, for an iteration over the rows of all
+     * types.
+     */
     private void seekAfter(byte[] rowKeyOrNull) {
         var slots = SlotRanges.of(applyState());
         byte[] from = rowKeyOrNull == null
@@ -236,7 +248,7 @@ final class RocksView implements ReplicaStore.View {
 
     @Override
     public void close() {
-        guard.insideIfOpen("close a view", () -> {
+        guard.runIfOpen("close a view", () -> {
             snapshot.close();
             onClose.accept(snapshot);
         });

@@ -23,23 +23,36 @@ import org.slf4j.LoggerFactory;
  * The memory of the write-back row cache, which all replicas of a node share. {@link CachedRows} is one replica's part,
  * and keeps it consistent. Thread-safe.
  *
- * <p>When half of the memory for dirty rows is used, all of them are written back in the background. If it is full all
- * the same, the thread that applies an entry does that itself. So RocksDB's backlog, by which writes are paced, lags by
- * at most that memory. A flush writes back too, so no row stays dirty beyond a checkpoint.
+ * <p>When half of the memory for dirty rows is used, all dirty rows are written back in the background. If that memory
+ * fills up nevertheless, the thread that applies an entry does the write-back itself. So RocksDB's backlog, by which
+ * writes are paced, lags behind the applied entries by at most that much data. A flush writes back too, so no row stays
+ * dirty beyond a checkpoint.
  */
 class RowCache {
     private static final Logger LOG = LoggerFactory.getLogger(RowCache.class);
 
-    /** Scans and range deletions wait for a write-back, so it must stay short on any heap. */
+    /**
+     * The cap on the memory for dirty rows. Scans and range deletions wait for a write-back, so a write-back must stay
+     * short however large the heap is.
+     */
     private static final long MAX_DIRTY_BYTES = 16 << 20;
 
-    /** A larger row would displace many others, to save little of the cost of its request. */
+    /**
+     * The maximum size of a cached clean row. A larger row would displace many others, and caching it would save only a
+     * small part of the cost of its request.
+     */
     static final int MAX_CLEAN_ROW_BYTES = 4 << 10;
 
-    /** Caffeine's node and its hash table entry, a key, a clean row, and the headers of two arrays. */
+    /**
+     * The heap overhead of a cache entry in bytes: Caffeine's node and its hash table entry, a key, a clean row, and
+     * the headers of two arrays.
+     */
     private static final int CLEAN_ROW_OVERHEAD = 200;
 
-    /** Comparable, so that keys which a client has made collide cost logarithmic time. */
+    /**
+     * The key of a cache entry: the id of a {@link CachedRows} and a row key. It is comparable, so that lookups take
+     * logarithmic time even if a client chooses keys whose hash codes collide.
+     */
     record Key(long replica, byte[] row) implements Comparable<Key> {
         @Override
         public boolean equals(Object other) {
@@ -64,13 +77,14 @@ class RowCache {
 
     /** A copy of what RocksDB has. A row is cached under its key, and ranges under the start of their collection. */
     sealed interface Clean permits CleanRow, CleanRanges {
-        /** The heap that it takes, besides its key and {@link #CLEAN_ROW_OVERHEAD}. */
+        /** The heap that this entry takes in bytes, in addition to its key and {@link #CLEAN_ROW_OVERHEAD}. */
         int bytes();
     }
 
     /**
-     * @param row as in RocksDB; {@link io.aitta.kv.RowBatch#TOMBSTONE} if it has none
-     * @param epoch the row is valid only while this is its replica's
+     * @param row the row as it is in RocksDB; {@link io.aitta.kv.RowBatch#TOMBSTONE} if RocksDB has no such row
+     * @param epoch the cache epoch in which the row was cached. The row is valid only while its {@link CachedRows} has
+     *     this epoch
      */
     record CleanRow(byte[] row, long epoch) implements Clean {
         @Override
@@ -91,7 +105,10 @@ class RowCache {
     private final AtomicLong lastReplica = new AtomicLong();
     private final AtomicLong dirtyBytes = new AtomicLong();
 
-    /** Stays set after a failure, so that not every entry causes another attempt. */
+    /**
+     * Whether a background write-back has been started and has not succeeded yet. It stays set after a failure, so that
+     * not every entry causes another attempt.
+     */
     private final AtomicBoolean isWriteBackDue = new AtomicBoolean();
 
     /**
@@ -110,12 +127,12 @@ class RowCache {
         clean = Caffeine.newBuilder()
                 .maximumWeight(bytes - maxDirtyBytes)
                 .<Key, Clean>weigher((key, copy) -> CLEAN_ROW_OVERHEAD + key.row().length + copy.bytes())
-                // Waking another thread would cost more than the eviction that it does.
+                // Evict on the calling thread: waking another thread would cost more than the eviction.
                 .executor(Runnable::run)
                 .build();
     }
 
-    /** A thread for write-backs that lives only while there are some, so it needs no shutdown. */
+    /** An executor for write-backs. Its thread exits when it is idle, so the executor needs no shutdown. */
     static Executor ownThread() {
         var named = new ThreadFactoryBuilder()
                 .setNameFormat("aitta-store-write-back")
@@ -123,7 +140,7 @@ class RowCache {
         return new ThreadPoolExecutor(0, 1, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), named.build());
     }
 
-    /** Begins to cache the rows of a replica, whose apply state RocksDB has. */
+    /** Begins to cache the rows of a replica. RocksDB must already have the given apply state. */
     final CachedRows add(PartitionId partition, ApplyStateRecord applyState) {
         var rows = create(lastReplica.incrementAndGet(), partition, applyState);
         replicas.add(rows);
@@ -150,10 +167,10 @@ class RowCache {
     }
 
     /**
-     * Takes memory for dirty rows. Each thread that applies entries can exceed the limit by one entry. Called inside the
-     * guard.
+     * Reserves memory for dirty rows, after a write-back if the memory is full. Each thread that applies entries can
+     * exceed the limit by one entry. Called inside the guard.
      *
-     * @throws RocksDBException if there is none, and the write-back fails; nothing was taken then
+     * @throws RocksDBException if that write-back fails; nothing was reserved then
      */
     final void reserve(long bytes) throws RocksDBException {
         if (dirtyBytes.get() + bytes > maxDirtyBytes) {
@@ -174,13 +191,16 @@ class RowCache {
 
     private void writeBackOrWarn() {
         try {
-            engine.guard().insideIfOpen("write back cached rows", this::writeBack);
+            engine.guard().runIfOpen("write back cached rows", this::writeBack);
         } catch (StoreException failure) {
             LOG.warn("Rows stay in memory and in the binlogs until a flush succeeds: {}", failure.getMessage());
         }
     }
 
-    /** Gives RocksDB all that was applied before the call. Called inside the guard, or while it closes. */
+    /**
+     * Writes to RocksDB all rows that any replica has applied before the call. Called inside the guard, or while the
+     * store closes.
+     */
     void writeBack() throws RocksDBException {
         for (var replica : replicas) {
             replica.writeBack();

@@ -19,8 +19,9 @@ import java.util.Arrays;
  *   data-id bucket ...       a row of a partition, as RowLayout says
  * </pre>
  *
- * The first number has four bytes, big-endian. So a replica's rows are one range, and a split only divides that range:
- * both halves keep the data id. A snapshot is received under a new data id. Rows that no apply state covers are garbage.
+ * The first number has four bytes, big-endian. A <em>data id</em> is a positive number that this node assigns, as the
+ * prefix of a replica's rows. So a replica's rows are one range, and a split only divides that range: both halves keep
+ * the data id. A snapshot is received under a new data id. Rows that no apply state covers are garbage.
  */
 final class RowKeys {
     static final int DATA_ID_BYTES = Integer.BYTES;
@@ -81,9 +82,9 @@ final class RowKeys {
     }
 
     /**
-     * The keys of the one collection that has all the given keys; null if there is none. All keys are without a data id.
-     * The result begins with a key that no row has: the collection's prefix ({@link io.aitta.kv.FieldKey}) without the
-     * second of its two final zeros.
+     * The key range of the one collection that contains all of {@code keys}; null if no single collection does. All
+     * keys are without a data id. The result's lower bound is not the key of any row: it is the collection's prefix
+     * ({@link io.aitta.kv.FieldKey}) without the second of its two final zeros.
      */
     static Range collectionAround(Range keys) {
         byte[] first = keys.from();

@@ -14,12 +14,14 @@ import org.rocksdb.Snapshot;
 
 /**
  * The rows of a replica as of one point in time. It uses one RocksDB iterator, which sees the rows that existed when it
- * was created. It keeps their files even if the replica is dropped or replaced meanwhile (a RocksDB snapshot would not
- * survive the removal of whole files). The apply state, with the slots, is that of the same point.
+ * was created. The iterator pins the files of these rows even if the replica is dropped or replaced meanwhile (a
+ * RocksDB snapshot would not survive the removal of whole files). The apply state, with the slots, is that of the same
+ * point.
  *
- * <p>An iterator keeps all files and memtables of the node that it began with. Over hours, compactions replace most of
- * them, which could double the size of the store. So a {@linkplain #renewable renewable} one has a RocksDB snapshot too,
- * and moves on to the current files. Then only the rows that were overwritten or deleted meanwhile take extra space.
+ * <p>An iterator pins all files and memtables that the store had when the iterator was created. Over hours, compactions
+ * replace most of them, which could double the size of the store. So a {@linkplain #renewable renewable} row snapshot
+ * holds a RocksDB snapshot too, and replaces its iterator from time to time by one over the current files. Then only
+ * the rows that were overwritten or deleted meanwhile take extra space.
  *
  * <p>Every method must be called inside the {@link CloseGuard}. Not thread-safe.
  */
@@ -34,13 +36,19 @@ final class RowSnapshot implements AutoCloseable {
     private final Engine engine;
     private final ReadOptions options;
     private final ApplyStateRecord applyState;
-    /** Null unless this is renewable. */
+    /**
+     * The RocksDB snapshot that renewed iterators read at; null unless this object is {@linkplain #renewable
+     * renewable}.
+     */
     private final Snapshot sequence;
 
     private RocksIterator rows;
     /** RocksDB's number for the set of files and memtables when the iterator was last renewed. */
     private long superVersion;
-    /** Whether files with rows of this snapshot may be gone, so that only the current iterator still has them. */
+    /**
+     * Whether files with rows of this snapshot may have been removed from the store. Only the current iterator then
+     * still has them, so it must not be renewed.
+     */
     private boolean keepsFiles;
 
     private byte[] key;
@@ -50,7 +58,10 @@ final class RowSnapshot implements AutoCloseable {
         this(engine, partition, fillsCache, null);
     }
 
-    /** The replica's rows must not be taken away during this call. See {@link #renewIfFilesChanged}. */
+    /**
+     * Opens a snapshot that can release obsolete files: see {@link #renewIfFilesChanged}. The caller must prevent
+     * splits, snapshot installations and drops of the replica during this call.
+     */
     static RowSnapshot renewable(Engine engine, PartitionId partition) throws RocksDBException {
         var snapshot = new RowSnapshot(engine, partition, false, engine.db().getSnapshot());
         engine.renewableSnapshots.add(snapshot);
@@ -104,7 +115,10 @@ final class RowSnapshot implements AutoCloseable {
         return true;
     }
 
-    /** Must be called before the files of a range are removed. Any thread may call it. */
+    /**
+     * Stops renewing the iterator if a range overlaps this replica's rows. Must be called before the files of the range
+     * are removed. Any thread may call it.
+     */
     synchronized void keepFilesIfIn(RowKeys.Range removed) {
         keepsFiles |= removed.overlaps(RowKeys.rowsOf(applyState));
     }
@@ -115,12 +129,15 @@ final class RowSnapshot implements AutoCloseable {
         }
     }
 
-    /** Moves to the first row from {@code rowKey} on. Iteration ends with the rows of its bucket and type. */
+    /**
+     * Moves to the first row at or after {@code rowKey}. Iteration ends after the last row with the same bucket and
+     * type as that key.
+     */
     void seek(byte[] rowKey) {
         seek(rowKey, RowLayout.bucketOf(rowKey), RowLayout.typeOf(rowKey));
     }
 
-    /** As above, but iteration ends with the rows of the given bucket and type. */
+    /** Like {@link #seek(byte[])}, but iteration ends after the last row of {@code lastType} in {@code lastBucket}. */
     void seek(byte[] rowKey, int lastBucket, byte lastType) {
         requireOpen();
         bound.put(0, RowKeys.row(applyState.getDataId(), RowLayout.end(lastBucket, lastType)));
@@ -128,7 +145,10 @@ final class RowSnapshot implements AutoCloseable {
         key = null;
     }
 
-    /** Moves to the last row before {@code rowKey}, which must exist. Call it only after a seek into that row's bucket. */
+    /**
+     * Moves to the last row before {@code rowKey}. There must be such a row. Call this method only after a seek into
+     * that row's bucket.
+     */
     void seekBefore(byte[] rowKey) throws RocksDBException {
         byte[] target = RowKeys.row(applyState.getDataId(), rowKey);
         rows.seekForPrev(target);

@@ -81,7 +81,7 @@ final class Rows {
         for (SnapshotRow row : rows.getRowsList()) {
             requireRowKey(row.getKey());
         }
-        // The checksum does not cover the last row, and a transfer that resumed at a wrong one would skip rows.
+        // The checksum does not cover the field lastRow, and a transfer that resumed after a wrong row would skip rows.
         if (!Arrays.equals(chunk.lastRow(), lastKeyOf(rows.getRowsList()))) {
             throw new IllegalArgumentException("a chunk does not end with the row that it names as its last");
         }

@@ -14,8 +14,8 @@ import org.rocksdb.RocksDBException;
 /**
  * Counts the keys of a span. If there are few, all are counted. Otherwise it counts the first ones and extrapolates
  * with RocksDB's estimates of sizes. On disk, RocksDB knows the sizes of blocks, which are converted to rows with the
- * average row that was counted. In memory it estimates the number of rows, with an error of a fifth or more for any
- * range. It is asked for each bucket, and these errors cancel each other out.
+ * average size of the counted rows. For memtables, RocksDB estimates the number of rows, with an error of a fifth or
+ * more for any range. Each bucket is estimated separately, so these errors largely cancel each other out.
  *
  * <p>The error is typically below 5 % if keys and values have about the same size everywhere. Overwritten, removed and
  * expired rows count until they are compacted, so after many such writes the estimate may be several times too high.
@@ -49,7 +49,7 @@ final class SpanEstimate {
             if (looked == COUNTED) {
                 var parts = parts(snapshot, selection.span(), firstBucket, scan.lastBucket());
                 int seen = RowLayout.bucketOf(key) - firstBucket + 1;
-                times = timesMore(engine, parts, seen, (double) rowBytes / COUNTED);
+                times = extrapolationFactor(engine, parts, seen, (double) rowBytes / COUNTED);
                 isExact = false;
                 break;
             }
@@ -73,7 +73,10 @@ final class SpanEstimate {
                 isExact);
     }
 
-    /** The span's range in each bucket. The one with the snapshot's current row is divided there. */
+    /**
+     * The span's key range in each bucket. The range that contains the snapshot's current row is split in two at that
+     * row, to separate the counted rows from the others.
+     */
     private static List<RowKeys.Range> parts(RowSnapshot snapshot, KeySpan span, int firstBucket, int lastBucket) {
         int dataId = snapshot.applyState().getDataId();
         var parts = new ArrayList<RowKeys.Range>();
@@ -90,11 +93,12 @@ final class SpanEstimate {
     }
 
     /**
-     * The number of rows in all parts, divided by that in the first {@code seen} of them; at least 1.
+     * The factor by which the counted rows are extrapolated: the estimated number of rows in all parts, divided by the
+     * estimate for the first {@code seen} parts. At least 1.
      *
      * @param rowBytes the average size of the rows that were counted
      */
-    private static double timesMore(Engine engine, List<RowKeys.Range> parts, int seen, double rowBytes)
+    private static double extrapolationFactor(Engine engine, List<RowKeys.Range> parts, int seen, double rowBytes)
             throws RocksDBException {
         double rowBytesInFiles = rowBytes * engine.filesToRows();
         return Engine.withRanges(parts, ranges -> {
@@ -103,7 +107,8 @@ final class SpanEstimate {
             long[] before;
             int tries = 0;
             do {
-                // Rows that are flushed concurrently would be counted twice or not at all.
+                // Repeat if a flush has changed the files meanwhile, because its rows would be counted twice or not at
+                // all.
                 before = fileBytes;
                 inMemory = engine.approximateRowsInMemory(ranges);
                 fileBytes = engine.approximateFileBytes(ranges);

@@ -19,15 +19,17 @@ import org.rocksdb.WriteBatch;
  */
 final class StagedSnapshot implements ReplicaStore.Staging {
     /**
-     * @param memtableBytes the size of the chunks that are written to the memtable
+     * @param memtableBytes chunks are written to the memtable as long as their total size is at most this, and to files
+     *     afterwards
      * @param firstFileBytes the size at which the first file is ingested
      */
     record Sizes(long memtableBytes, long firstFileBytes) {
         static final Sizes DEFAULT = new Sizes(4 << 20, 32 << 20);
 
         /**
-         * Files grow with the snapshot, to eight times the first. A small store so keeps files that it can compact within
-         * its disk reserve, and 1 TB has about 4,000 files. Each ingestion pauses the store's writes for one fsync.
+         * The size at which the current file is ingested. It grows with the received bytes, up to eight times
+         * {@code firstFileBytes}. So a small store gets files that it can compact within its disk reserve, and 1 TB has
+         * about 4,000 files. Each ingestion pauses the store's writes for one fsync.
          */
         long fileBytes(long receivedBytes) {
             return Math.min(8 * firstFileBytes, firstFileBytes + receivedBytes / 256);
@@ -48,12 +50,12 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     private final int dataId;
     private final Sizes sizes;
 
-    // Guarded by this, which is locked inside the CloseGuard.
+    // The following fields are guarded by this object's monitor, which is taken only inside the CloseGuard.
     private State state = State.RECEIVING;
     private ByteString lastKey = ByteString.EMPTY;
     private long bytes;
     private int files;
-    /** Null between two files. */
+    /** The file that is being written; null before the first file, and between an ingestion and the next row. */
     private IncomingFile file;
 
     StagedSnapshot(Engine engine, RocksReplica replica, int dataId, Sizes sizes) {
@@ -66,7 +68,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     @Override
     public void write(ReplicaStore.Chunk chunk) {
         var rows = Rows.rowsIn(chunk);
-        engine.guard().inside("write a part of a snapshot", () -> {
+        engine.guard().call("write a part of a snapshot", () -> {
             write(rows, chunk.rows().length, chunk.isLast());
             return null;
         });
@@ -90,7 +92,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
         state = isLast ? State.COMPLETE : State.RECEIVING;
     }
 
-    /** Returns the highest key so far. */
+    /** Checks that the rows continue in ascending key order, and returns the highest key so far. */
     private ByteString requireAscending(List<SnapshotRow> rows) {
         var order = ByteString.unsignedLexicographicalComparator();
         var previous = lastKey;
@@ -126,7 +128,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
         return RowKeys.row(dataId, row.getKey().toByteArray());
     }
 
-    /** Also called when the store is closed. */
+    /** Closes and deletes the file that is being written, if any. Also called when the store is closed. */
     synchronized void closeFile() {
         var open = file;
         file = null;
@@ -142,7 +144,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
                 .setDataId(dataId)
                 // The source may have started removing its replica.
                 .clearLeaving();
-        engine.guard().inside("install a snapshot", () -> {
+        engine.guard().call("install a snapshot", () -> {
             synchronized (this) {
                 require(State.COMPLETE, "the last chunk of the snapshot has not been written yet");
                 replica.switchTo(next.build());
@@ -154,7 +156,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
 
     @Override
     public void discard() {
-        engine.guard().inside("discard a snapshot", () -> {
+        engine.guard().call("discard a snapshot", () -> {
             synchronized (this) {
                 if (state != State.OVER) {
                     state = State.OVER;
@@ -180,7 +182,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     }
 
     private void require(State expected, String otherwise) {
-        replica.requireThere();
+        replica.requireNotDropped();
         if (state == State.OVER || state == State.FAILED) {
             throw new IllegalStateException("this staging for " + replica.partition()
                     + " is over: it was installed or discarded, a write has failed, or another one was begun");

@@ -7,8 +7,8 @@ import java.util.Set;
 
 /**
  * The applied state of all replicas of a node, on disk. It has no write-ahead log of its own, because the binlog is the
- * log. After a crash, the entries applied since the last {@link #flush()} may be missing, but never a part of one: a
- * replica's data and its apply state always match.
+ * log. After a crash, the entries applied since the last {@link #flush()} may be missing, but an entry is never partly
+ * applied: a replica's data and its apply state always match.
  *
  * <p>Thread-safe. Every method may block on the disk and throws {@link StoreException} when the disk fails.
  */
@@ -19,7 +19,10 @@ public interface Store extends AutoCloseable {
      */
     ReplicaStore replica(PartitionId partition);
 
-    /** Like {@link #replica}, but creates nothing. Whoever has seen a parent after its split finds the child. */
+    /**
+     * Like {@link #replica}, but creates nothing. A caller that has seen a parent's apply state after a split is sure
+     * to find the child.
+     */
     Optional<ReplicaStore> find(PartitionId partition);
 
     /** The partitions that have data now. */
@@ -33,12 +36,12 @@ public interface Store extends AutoCloseable {
      */
     void drop(PartitionId partition);
 
-    /** The approximate size on disk. */
+    /** The approximate size on disk, in bytes. */
     long sizeBytes();
 
     /**
-     * How far flushes and compactions are behind: from 0, if they keep up, to 1. The store does not delay writes in
-     * this range, so the caller has to. Cheap.
+     * How far flushes and compactions are behind: from 0, if they keep up, to 1. RocksDB does not stall writes within
+     * this range, so the caller has to slow them down. Cheap.
      */
     double backlog();
 

@@ -25,9 +25,9 @@ public record StoreSizing(long memoryBytes, long heapBytes) {
     }
 
     /**
-     * Half of the memory that the JVM leaves; the operating system caches compressed blocks in the rest. A small heap
-     * suggests that the node shares its machine, so the cache is larger than the heap only up to an eighth of the memory
-     * outside of the heap.
+     * The default size of the block cache: half of the memory that the JVM leaves free. The operating system uses the
+     * other half to cache compressed blocks. A small heap suggests that the node shares its machine, so the cache is
+     * also limited to the size of the heap or an eighth of the memory outside of the heap, whichever is larger.
      */
     public long blockCacheBytes() {
         long outsideOfHeap = memoryBytes - heapBytes;
@@ -35,18 +35,27 @@ public record StoreSizing(long memoryBytes, long heapBytes) {
         return Math.max(MIN_BYTES, share);
     }
 
-    /** More than a quarter of the heap would stay unused, because a checkpoint flushes the store before that. */
+    /**
+     * The default memory for memtables. More than a quarter of the heap's size would stay unused, because a checkpoint
+     * flushes the store before the memtables get that large.
+     */
     public long writeBufferBytes() {
         long affordable = Math.min((memoryBytes - heapBytes) / 16, heapBytes / 4);
         return Math.max(MIN_BYTES, Math.min(MAX_WRITE_BUFFER_BYTES, affordable));
     }
 
-    /** A read may hold about 3 MiB that no share of the heap counts. 256 threads read 250,000 rows a second at 1 ms each. */
+    /**
+     * The default number of I/O threads: one for each 8 MiB of heap, because a read may hold about 3 MiB that no share
+     * of the heap counts. The maximum of 256 threads reads 250,000 rows a second at 1 ms each.
+     */
     public int ioThreads() {
         return (int) Math.max(16, Math.min(256, heapBytes / (8 << 20)));
     }
 
-    /** Most of the heap is for requests, entries and replies. */
+    /**
+     * The default size of the row cache. It gets only a small share, because most of the heap is needed for requests,
+     * log entries and replies.
+     */
     public long rowCacheBytes() {
         return HeapShare.ROW_CACHE.bytesOf(heapBytes);
     }

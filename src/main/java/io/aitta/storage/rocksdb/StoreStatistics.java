@@ -3,7 +3,7 @@ package io.aitta.storage.rocksdb;
 /**
  * Store metrics. Totals are cumulative since the store was opened.
  *
- * @param diskBytes size of its files
+ * @param diskBytes size of the store's files
  * @param memoryBytes bytes written and not flushed
  * @param keys approximate number of rows
  * @param compactions running compactions
@@ -11,9 +11,9 @@ package io.aitta.storage.rocksdb;
  * @param flushes running flushes
  * @param throttled 1 if writes are delayed because compactions or flushes cannot keep up, else 0
  * @param backgroundErrors total errors of flushes and compactions
- * @param cacheBytes used bytes of the cache
- * @param cacheCapacityBytes maximum bytes of the cache
- * @param cacheHits total blocks found in the cache
+ * @param cacheBytes used bytes of the block cache
+ * @param cacheCapacityBytes maximum bytes of the block cache
+ * @param cacheHits total blocks found in the block cache
  * @param cacheMisses total blocks read from disk
  * @param compactionReadBytes total bytes read by compactions
  * @param compactionWriteBytes total bytes written by compactions
@@ -40,8 +40,8 @@ public record StoreStatistics(
 
     /**
      * @param cleanBytes heap for copies of rows that RocksDB has
-     * @param dirtyBytes heap for applied rows that it does not have yet
-     * @param hits total reads of single rows that were served from either
+     * @param dirtyBytes heap for applied rows that RocksDB does not have yet
+     * @param hits total reads of single rows that were served from the clean or the dirty rows
      * @param misses total reads of single rows that went to RocksDB
      */
     public record OfRowCache(long cleanBytes, long dirtyBytes, long hits, long misses) {}

@@ -41,7 +41,7 @@ public final class Planted {
     /** Flushes RocksDB, but leaves the dirty rows in the row cache. */
     public static void flushWithoutDirtyRows(Store store) {
         var engine = ((RocksStore) store).engine();
-        engine.guard().insideIfOpen("flush", engine::flush);
+        engine.guard().runIfOpen("flush", engine::flush);
     }
 
     /** Makes a store treat its disk as slow, although its files are in the page cache. */

@@ -123,7 +123,7 @@ class ViewTest {
 
     @Test
     void aScanThatMatchesNothingReturnsAfterBoundedWork() {
-        fill(RocksView.PASSED_OVER + 5);
+        fill(RocksView.MAX_SKIPPED_ROWS + 5);
         try (var view = replica.view()) {
             var page = view.scan(IN_ORDER, null, key -> key.equals(utf8("key-00010003")), 10, 1000, false, 1);
             assertThat(page.rows()).isEmpty();

@@ -36,8 +36,8 @@ import java.util.TreeMap;
 import java.util.zip.CRC32C;
 
 /**
- * Encodes and decodes binlog events and checkpoints ({@code aitta.record.v1}). The content of batches is not decoded.
- * Stateless.
+ * Encodes and decodes binlog events and checkpoints ({@code aitta.record.v1}). The data of log entries is treated as
+ * opaque bytes. Stateless.
  */
 public final class BinlogCodec {
     /** The version of {@code BinlogRecord} and {@code DurableState}. A reader rejects other versions. */
@@ -82,7 +82,10 @@ public final class BinlogCodec {
         return withChecksum(record.build());
     }
 
-    /** Adds the checksum as the first field, so that it is found even if the rest is corrupt. */
+    /**
+     * Serializes a record with its checksum as the first field, so that the checksum can be found even if the other
+     * fields are corrupt.
+     */
     private static byte[] withChecksum(BinlogRecord record) {
         int size = record.getSerializedSize();
         var bytes = new byte[CHECKSUM_BYTES + size];

@@ -7,8 +7,9 @@ import io.aitta.raft.PersistentState;
 import java.util.Optional;
 
 /**
- * A replica's durable state, and the {@link History} that finds its log entries in the journal. Every event is one row, so
- * the number of events is the sequence number. Changed in place, by one thread at a time.
+ * A replica's durable Raft state, and the {@link History} that finds its log entries in the journal. Every event is one
+ * row of the journal, and rows are identified by their sequence numbers. So the number of events applied so far is the
+ * sequence number of the last row. Changed in place, by one thread at a time.
  */
 public final class BinlogState {
     private final PersistentState durable;
@@ -49,7 +50,10 @@ public final class BinlogState {
         return this;
     }
 
-    /** The last row that can be removed once a checkpoint contains this state; 0: none. */
+    /**
+     * The sequence number of the last row that can be purged once a checkpoint of this state is durable; 0 if no row
+     * can.
+     */
     public long purgeableTo() {
         return Math.min(history.firstRow(), sequenceNumber) - 1;
     }
@@ -58,7 +62,10 @@ public final class BinlogState {
         return LogIndex.max(durable.checkpoint(), durable.log().base());
     }
 
-    /** The chunk from the first entry on that the store may lack; empty if the store has all entries. */
+    /**
+     * The part of a history chunk that begins with the first entry which the store may not have flushed; empty if the
+     * store has flushed all entries.
+     */
     Optional<HistoryChunk> oldestUnflushed() {
         var log = durable.log();
         return history.chunkAfter(
@@ -66,8 +73,8 @@ public final class BinlogState {
     }
 
     /**
-     * Shortens the log and the history of a checkpoint, so that they refer to no row up to this one. The first entry of
-     * {@link #oldestUnflushed} must be in a later row.
+     * Shortens the log and the history of a state that was read from a checkpoint, so that they refer to no row with a
+     * sequence number up to {@code row}. The first entry of {@link #oldestUnflushed} must be in a later row.
      */
     void discardRowsTo(long row) {
         var flushed = flushed();

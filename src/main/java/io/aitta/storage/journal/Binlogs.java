@@ -31,10 +31,10 @@ public class Binlogs {
 
     /**
      * Reads the durable events in an inclusive range of sequence numbers, in order, up to a limit on their stored size.
-     * Returns at least one event if there is any, and omits purged ones. With segment files, old and new events cost
-     * the same to read, and writes are not delayed. With SQL, reads and writes share one connection.
+     * Returns at least one event if the range has any, and omits purged events. With segment files, old and new events
+     * cost the same to read, and writes are not delayed. With SQL, reads and writes share one connection.
      *
-     * @return fails with {@link JournalException} if the journal cannot be read, or too many reads wait
+     * @return fails with {@link JournalException} if the journal cannot be read, or if too many reads are queued
      */
     public CompletionStage<List<EventRow>> read(
             String persistenceId, long fromSequence, long toSequence, long maxBytes) {
@@ -45,7 +45,7 @@ public class Binlogs {
     /**
      * Replays a binlog whose actor is not running. Blocks.
      *
-     * @throws java.util.concurrent.CompletionException if it cannot be read
+     * @throws java.util.concurrent.CompletionException if the binlog cannot be read
      */
     public BinlogState replay(String persistenceId) {
         var reader = journal.of(persistenceId).reader();
@@ -82,7 +82,8 @@ public class Binlogs {
     }
 
     /**
-     * All persistence ids in the journal; in a shared PostgreSQL database, also some of other nodes. Does not block.
+     * All persistence ids in the journal. In a shared PostgreSQL database, the result may include the ids of other
+     * nodes' binlogs. Does not block.
      */
     public Set<String> persistenceIds() {
         return journal.engines().stream()
@@ -99,8 +100,8 @@ public class Binlogs {
     }
 
     /**
-     * Removes all events and snapshots of a replica; afterwards the persistence id is as if it had never been used. Its
-     * actor must have stopped.
+     * Removes all events and snapshots of a replica; afterwards the persistence id is as if it had never been used. The
+     * replica's actor must have stopped.
      */
     public CompletionStage<Void> drop(String persistenceId) {
         return journal.of(persistenceId).drop(persistenceId);

@@ -15,9 +15,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes H2's database file durable. H2 only checks the first and the last block of a chunk. It overwrites an unused
- * chunk before the chunk that replaced it is on disk. If the newest state is corrupt, it silently uses an older one.
- * This class prevents that:
+ * Makes H2's database file durable. H2 writes each commit as one <em>chunk</em> with an increasing version, and has
+ * three weaknesses. It checks only the first and the last block of a chunk. It overwrites an unused chunk before the
+ * chunk that replaced it is on disk. And if the newest state is corrupt, it silently uses an older state. This class
+ * prevents data loss from these:
  *
  * <ul>
  *   <li>Every chunk has a checksum. The whole file is read once when it is opened. Incomplete chunks are hidden from
@@ -31,8 +32,8 @@ import org.slf4j.LoggerFactory;
  *       exists, synced data is lost. Opening then fails with {@link CorruptDataException}, and nothing is written.
  *   <li>After a failed write or fsync, all later ones fail until the file is opened again: the kernel may have dropped
  *       the pages it could not write, so a later fsync that succeeds would prove nothing.
- *   <li>Opening writes the newest chunk again and syncs it: what is read after a crash is on disk before anyone acts on
- *       it.
+ *   <li>Opening writes the newest chunk again and syncs it: so the data that is read after a crash is durable before
+ *       anyone acts on it.
  * </ul>
  *
  * <p>Thread-safe. Reads can run during a write.
@@ -44,7 +45,8 @@ final class ChecksummedFile extends FileBaseDefault {
     private final String name;
     private final FileChannel file;
 
-    // The complete chunks that were found when the file was opened. Used until H2 writes its first chunk.
+    // The file positions of the complete chunks that were found when the file was opened. Null once H2 has written its
+    // first chunk, which ends the recovery.
     private volatile Set<Long> wholeChunks = new HashSet<>();
     private ByteBuffer presentedHeader;
     private long newestPosition;
@@ -98,7 +100,7 @@ final class ChecksummedFile extends FileBaseDefault {
      * Reads a whole H2 file, and returns the version of its newest chunk.
      *
      * @return 0 if the file has no chunk
-     * @throws CorruptDataException if the header cannot be read, or names a chunk that is not complete
+     * @throws CorruptDataException if the header cannot be read, or if it names a chunk that is not complete
      */
     static long newestVersion(Path path) throws IOException {
         try (var file = FileChannel.open(path, StandardOpenOption.READ)) {

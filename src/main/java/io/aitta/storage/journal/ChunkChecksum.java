@@ -90,8 +90,8 @@ final class ChunkChecksum {
     }
 
     /**
-     * Creates a file header as if the file had not been closed after the given chunk was written. H2 then starts from
-     * that chunk and checks all others.
+     * Creates a file header that names the given chunk as the newest, and marks the file as not cleanly closed. H2 then
+     * starts from that chunk and checks all others.
      *
      * @return null if neither copy of the header can be read
      */

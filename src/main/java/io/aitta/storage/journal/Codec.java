@@ -12,7 +12,10 @@ final class Codec {
         this.serialization = serialization;
     }
 
-    /** The row of an event, or of a checkpoint, which has neither writer nor adapter manifest. */
+    /**
+     * Serializes an event or a checkpoint into a row. For a checkpoint, {@code writer} and {@code adapterManifest} are
+     * empty.
+     */
     EventRow encode(long sequenceNumber, String writer, long writtenAtMillis, String adapterManifest, Object payload) {
         Serializer serializer = serialization.findSerializerFor(payload);
         byte[] bytes = (byte[]) serialization.serialize(payload).get();

@@ -15,14 +15,14 @@ import org.slf4j.LoggerFactory;
  * log is garbage, or history that only watches, incremental backups and lagging replicas read. Losing that must not
  * stop a node, which may have the only copy of its data.
  *
- * <p>A row is expendable if the binlog's checkpoint is newer, because that has the term, the vote and the membership,
- * and if the store has made its entries durable. The binlog is then purged up to this row, as its retention would do
- * later. So readers of the lost history get the usual error.
+ * <p>A row is expendable if two conditions hold: the binlog's checkpoint, which has the term, the vote and the
+ * membership, is newer than the row, and the store has flushed the row's entries. The binlog is then purged up to this
+ * row, as retention would do later. So readers of the lost history get the usual error for purged history.
  */
 final class CorruptRecords {
     private static final Logger LOG = LoggerFactory.getLogger(CorruptRecords.class);
 
-    /** @param key verified by a checksum of its own */
+    /** @param key the key of the corrupt record. It can be trusted, because it has a checksum of its own */
     record Found(SegmentRecord.Key key, long location, CorruptDataException evidence) {}
 
     private final List<Found> found = new ArrayList<>();
@@ -35,7 +35,7 @@ final class CorruptRecords {
         return found.isEmpty();
     }
 
-    /** @throws CorruptDataException unless all are garbage */
+    /** @throws CorruptDataException if any of the corrupt records is still live */
     void requireGarbage(SegmentIndex index) throws CorruptDataException {
         for (var record : found) {
             if (index.isLive(record.key(), record.location())) {
@@ -45,9 +45,9 @@ final class CorruptRecords {
     }
 
     /**
-     * The records that turn all corrupt ones into garbage. They must be appended atomically.
+     * The records to append so that all corrupt records become garbage. They must be appended atomically.
      *
-     * @throws CorruptDataException if one of them is needed
+     * @throws CorruptDataException if a corrupt record is live and not expendable
      */
     List<SegmentRecord> replacements(SegmentLog log) throws IOException {
         var replacements = new ArrayList<SegmentRecord>();
@@ -106,7 +106,7 @@ final class CorruptRecords {
                 new SegmentRecord(Kind.SNAPSHOT, id, shortened), SegmentRecord.deletion(Kind.DELETE_EVENTS, id, row));
     }
 
-    /** Whether the first entry of a chunk is in a row after the corrupt one. */
+    /** Whether the first entry of a history chunk is in a row after {@code corruptRow}. */
     private static boolean beginsAfter(long corruptRow, HistoryChunk chunk, String id, SegmentLog log)
             throws IOException {
         if (chunk.getFirstRow() > corruptRow) {

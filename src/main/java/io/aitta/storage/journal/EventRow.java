@@ -1,7 +1,8 @@
 package io.aitta.storage.journal;
 
 /**
- * One row of a binlog as it is stored: an event, or a checkpoint, which has neither writer nor adapter manifest.
+ * One row of a binlog as it is stored: an event, or a checkpoint. In a checkpoint, {@code writer} and
+ * {@code adapterManifest} are empty.
  *
  * @param serializerManifest never null
  */

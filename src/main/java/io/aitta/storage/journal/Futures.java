@@ -11,8 +11,8 @@ final class Futures {
     private Futures() {}
 
     /**
-     * @param result must be quick, because it runs on the journal's thread. Callbacks of the returned future run
-     *     elsewhere
+     * @param result maps the value of the stage. It must be quick, because it runs on the journal's thread. Callbacks
+     *     of the returned future run on other threads
      */
     static <A, B> Future<B> toScala(CompletionStage<A> stage, Function<A, B> result) {
         Promise<B> promise = Promise.apply();

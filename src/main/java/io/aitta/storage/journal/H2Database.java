@@ -46,7 +46,10 @@ final class H2Database implements SqlDatabase {
     private final JournalSettings settings;
     private final String fileSystem;
 
-    /** Null until first opened. Kept here because a failed connection no longer exposes its database. */
+    /**
+     * H2's internal database object, which {@link #abandon} shuts down; null until the first {@link #open}. It is kept
+     * here because a failed connection no longer exposes its database.
+     */
     private Database database;
 
     H2Database(JournalSettings settings) {
@@ -75,7 +78,7 @@ final class H2Database implements SqlDatabase {
             if (!file.exists()) {
                 create();
             } else if (file.size() < 2L * ChunkChecksum.BLOCK) {
-                // H2 would treat it as a new file.
+                // H2 would treat a file without a complete header as a new, empty database.
                 throw corrupt("it is only " + file.size() + " bytes long", null);
             }
             var connection = connect(NAME);
@@ -107,7 +110,10 @@ final class H2Database implements SqlDatabase {
         return directory.resolve(NAME + ".mv.db");
     }
 
-    /** The marker file of a journal. If the marker exists without the journal, no empty one is created. */
+    /**
+     * The marker file, which shows that the directory has had an H2 journal. If the marker exists but the database file
+     * is missing, opening fails instead of creating an empty journal.
+     */
     private static Path markerIn(Path directory) {
         return directory.resolve("JOURNAL");
     }
@@ -116,7 +122,7 @@ final class H2Database implements SqlDatabase {
         return file.equals(markerIn(file.getParent())) || file.endsWith(NAME + ".mv.db");
     }
 
-    /** Whether the directory has, or had, a journal of this kind. */
+    /** Whether the directory has, or once had, an H2 journal. */
     static boolean wasIn(Path directory) {
         return Files.exists(markerIn(directory));
     }
@@ -231,7 +237,10 @@ final class H2Database implements SqlDatabase {
         };
     }
 
-    /** Whether the cause is an OS error, such as a full disk. H2 would report that as corruption. */
+    /**
+     * Whether the root cause is an error of the operating system, such as a full disk. H2 would report such an error as
+     * corruption.
+     */
     private static boolean isOfOperatingSystem(Throwable failure) {
         var root = Throwables.getRootCause(failure);
         return root instanceof IOException && !(root instanceof EOFException);

@@ -12,26 +12,37 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * The entries that a binlog retains, as a sparse index of its rows. All readers find their entries by it: a restart, a replica
- * that lags, a watch and an incremental backup. Its chunks grow with the history, so 100 GB need about 200 of them.
+ * The log entries that a binlog retains, as a sparse index from log indexes to journal rows. The index consists of
+ * <em>chunks</em>: consecutive entries of one term, with the range of rows that holds them. All readers find their
+ * entries through this index: a restart, a replica that lags, a watch and an incremental backup. Chunks grow with the
+ * history, so 100 GB need about 200 chunks.
  *
- * <p>It has every entry of the Raft log, including the uncommitted tail, and may begin before the log's base. A snapshot
- * transfer brings the newest history of its source, which is written to the binlog first and replaces this replica's own
- * when the snapshot is installed.
+ * <p>The history has every entry of the Raft log, including the uncommitted tail, and may begin before the log's base.
+ * A snapshot transfer also brings the newest history of the sending replica. This <em>fetched</em> history is written
+ * to the binlog first, and replaces this replica's own history when the snapshot is installed.
  *
  * <p>Changed on the replica's thread. Any thread may read it.
  */
 public final class History {
-    /** The size of a chunk in a short history. A chunk is removed as a whole. A larger entry is a chunk of its own. */
+    /**
+     * The maximum size of a chunk in a short history, in bytes. Chunks are removed only as a whole. An entry above this
+     * size gets a chunk of its own.
+     */
     public static final int CHUNK_BYTES = 256 << 10;
 
-    /** A checkpoint lists all chunks, and must fit into one row. Only thousands of terms lead to this many. */
+    /**
+     * The number of chunks above which retention removes the oldest, because a checkpoint lists all chunks and must fit
+     * into one row. Only a history with thousands of terms has this many.
+     */
     public static final int MAX_CHUNKS = 10_000;
 
     /** A new chunk may grow to 1/N of the history, including the part that was fetched with a snapshot. */
     private static final int CHUNKS_PER_HISTORY = 16;
 
-    /** What a row takes in the journal beyond {@link Entry#size}: its header, with the ids of its binlog and its writer. */
+    /**
+     * The bytes that a row takes in the journal in addition to the {@link Entry#size} of its entries: the row's header,
+     * with the ids of its binlog and its writer.
+     */
     private static final int ROW_OVERHEAD_BYTES = 96;
 
     /** Consecutive chunks, by their first index. */
@@ -41,14 +52,18 @@ public final class History {
     private final TreeMap<Long, HistoryChunk> fetched = new TreeMap<>();
 
     private boolean mayHaveLargeChunks;
-    /** The size at which the last chunk is complete. */
+    /** The size in bytes up to which the last chunk may grow before a new chunk begins. */
     private long maxChunkBytes = CHUNK_BYTES;
-    /** The time of the newest chunk that was removed since the replica started. */
+    /**
+     * The {@code seen_millis} of the newest chunk that was removed since the replica started, in Unix milliseconds;
+     * {@link Long#MIN_VALUE} if none was removed.
+     */
     private long removedMillis = Long.MIN_VALUE;
 
     /**
-     * Lets new chunks grow with the history. Release 0.1.0 would read such a chunk into its heap as a whole. The size of
-     * chunks is not part of the events, so a replay may divide the same entries differently.
+     * Lets new chunks grow with the history. This is off by default, because release 0.1.0 would read a large chunk
+     * into its heap as a whole. The size of chunks is not part of the events, so a replay may divide the same entries
+     * differently.
      */
     public synchronized void allowLargeChunks() {
         mayHaveLargeChunks = true;
@@ -79,7 +94,10 @@ public final class History {
         return chunk.getBytes() + (chunk.getLastRow() - chunk.getFirstRow() + 1) * ROW_OVERHEAD_BYTES;
     }
 
-    /** The index after which the entries up to {@code index} have about this size; 0 if all retained ones have less. */
+    /**
+     * The log index i such that the entries after i, up to {@code index}, total about {@code bytes}; 0 if all retained
+     * entries up to {@code index} total less.
+     */
     public synchronized long indexBefore(long index, long bytes) {
         double left = bytes;
         for (var chunk : chunks.headMap(index, true).descendingMap().values()) {
@@ -95,9 +113,10 @@ public final class History {
     }
 
     /**
-     * An index after which are all entries that were written since a time, in Unix milliseconds.
+     * A log index that precedes all entries written since a time, which is in Unix milliseconds. It is exact only to a
+     * chunk, so older entries may follow it too.
      *
-     * @return empty if there are no such entries, or if some of them are known to be removed
+     * @return empty if there are no such entries, or if some of them are known to have been removed
      */
     public synchronized OptionalLong indexBeforeTime(long millis) {
         return removedMillis >= millis
@@ -109,10 +128,12 @@ public final class History {
     }
 
     /**
-     * The part of a chunk that has the oldest retained entries after {@code after}, up to the entry {@code lastIndex}.
-     * It has the rows of the whole chunk, in which the indexes of the entries only increase.
+     * Finds the next entries to read. Returns the chunk with the oldest retained entry after {@code after}, with its
+     * indexes narrowed to the entries after {@code after} and up to {@code lastIndex}. Its range of rows is still that
+     * of the whole chunk, so the reader must skip other entries. Within these rows, log indexes only increase.
      *
-     * @return empty if there are none, or if the history does not have that entry with {@code lastTerm}
+     * @return empty if there are no such entries, or if the history does not have the entry {@code lastIndex} with
+     *     {@code lastTerm}
      */
     public synchronized Optional<HistoryChunk> chunkAfter(long after, long lastIndex, long lastTerm) {
         if (after >= lastIndex || !has(chunks, lastIndex, lastTerm)) {
@@ -127,7 +148,7 @@ public final class History {
     }
 
     /**
-     * The entries in a row; none if it has another kind of event.
+     * The log entries in a row; an empty list if the row holds an event without entries.
      *
      * @throws JournalFormatException if the row is corrupt
      */
@@ -138,8 +159,9 @@ public final class History {
     }
 
     /**
-     * The event that removes the chunks up to an entry, and gives new chunks their time: a chunk's age counts from the
-     * first such event after its last entry.
+     * Creates the event that removes the chunks which end at or before {@code limit}. The same event stamps the chunks
+     * that have no time yet with {@code nowMillis}, so a chunk's age counts from the first such event after its last
+     * entry.
      *
      * @param limit no entry after this one is removed
      * @return empty if nothing would change
@@ -160,7 +182,8 @@ public final class History {
     synchronized void evolve(BinlogEvent event, long row) {
         if (event instanceof BinlogEvent.Appended appended) {
             add(chunks, appended.entries(), row);
-            // A replica that gets entries needs no snapshot, and an aborted transfer must not hold rows forever.
+            // A replica that appends entries needs no snapshot, so any transfer was aborted. Its fetched chunks must
+            // not keep their rows from being purged forever.
             fetched.clear();
         } else if (event instanceof BinlogEvent.HistoryFetched part) {
             if (!endsAt(fetched, part.entries().get(0).index().value() - 1)) {
@@ -180,14 +203,17 @@ public final class History {
     }
 
     /**
+     * Applies the installation of a snapshot. The replica keeps its own history if that agrees with the snapshot, and
+     * otherwise takes over the fetched history.
+     *
      * @param isTrusted false if the disk was restored to an earlier state, so that the snapshot replaces all entries
      * @param logContinues whether the Raft log still has entries after the snapshot
      */
     synchronized void install(BinlogEvent.SnapshotInstalled snapshot, boolean isTrusted, boolean logContinues) {
         long index = snapshot.index().value();
         long term = snapshot.term().value();
-        // If the own history stays, so do the fetched chunks until the next append, which then begins a new chunk after
-        // them.
+        // If the replica keeps its own history, the fetched chunks stay too, until the next append. They make that
+        // append begin a new chunk, whose rows do not include the fetched ones.
         if (!logContinues && !(isTrusted && has(chunks, index, term))) {
             chunks.clear();
             if (has(fetched, index, term)) {
@@ -225,7 +251,10 @@ public final class History {
         }
     }
 
-    /** Removes the entries from {@code first} on, or all if there would be a gap before it. */
+    /**
+     * Removes the entries from index {@code first} on. If the history ends before {@code first - 1}, removes all
+     * entries, because a history must not have a gap.
+     */
     private static void truncate(TreeMap<Long, HistoryChunk> chunks, long first) {
         chunks.tailMap(first, true).clear();
         var last = chunks.lastEntry();
@@ -253,7 +282,10 @@ public final class History {
         return chunks.isEmpty() ? 0 : chunks.lastEntry().getValue().getLastRow();
     }
 
-    /** Removes the entries that may be in or before this row. The caller knows that those after {@code flushed} are not. */
+    /**
+     * Removes the entries that may be stored in rows up to and including {@code row}. The caller guarantees that all
+     * entries after the index {@code flushed} are in later rows, so those entries are kept.
+     */
     synchronized void discardRowsTo(long row, long flushed) {
         var last = chunks.floorEntry(flushed + 1);
         chunks.values().removeIf(chunk -> chunk.getFirstRow() <= row);
@@ -284,7 +316,10 @@ public final class History {
         }
     }
 
-    /** Release 0.1.0 finds the entries of its Raft log by these rows. It skips entries, but needs the exact last row. */
+    /**
+     * Adds the index from entries to rows by which release 0.1.0 finds the entries of its Raft log after a rollback.
+     * That index may be sparse, but must name the exact row of the last entry.
+     */
     private void saveRowsForRollback(DurableState.Builder checkpoint) {
         for (var chunk : chunks.values()) {
             if (chunk.getLastIndex() > checkpoint.getBaseIndex()) {

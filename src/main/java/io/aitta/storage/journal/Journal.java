@@ -85,7 +85,8 @@ public final class Journal implements AutoCloseable {
             if (settings.backend() != Backend.POSTGRES) {
                 lock(settings.directory(), opened);
             }
-            // Segments are created first, so an H2 file without them means that all binlogs are in it.
+            // A new journal creates its segments before its H2 file. So an H2 file without segments means that all
+            // binlogs are in H2.
             var segments = usesSegments(settings) ? new SegmentJournal(disk, settings, metrics, corruption) : null;
             opened.register(segments == null ? null : segments::close);
             var database =
@@ -173,7 +174,10 @@ public final class Journal implements AutoCloseable {
         return statuses().mapToLong(JournalEngine.Status::busyNanos).max().orElse(0);
     }
 
-    /** Why writes fail; empty if they do not. Never blocks. The journal recovers by itself. */
+    /**
+     * The error that makes writes fail at the moment; empty if writes succeed. Never blocks. The journal recovers by
+     * itself.
+     */
     public Optional<String> whyClosed() {
         return statuses().flatMap(status -> status.failure().stream()).findFirst();
     }
@@ -187,7 +191,10 @@ public final class Journal implements AutoCloseable {
         return segments == null ? 0 : segments.sizeBytes();
     }
 
-    /** The most bytes that the segment files can retain; empty if all binlogs are in SQL. Never blocks. */
+    /**
+     * The maximum size of the live records that the segment files should hold, in bytes; empty if all binlogs are in
+     * SQL. Never blocks.
+     */
     public OptionalLong maxSegmentBytes() {
         return segments == null
                 ? OptionalLong.empty()

@@ -19,7 +19,7 @@ sealed interface JournalEngine extends AutoCloseable permits SegmentJournal, Sql
 
     CompletableFuture<Void> drop(String persistenceId);
 
-    /** May block. */
+    /** The size of this backend's files or database, in bytes. May block. */
     long sizeBytes() throws SQLException;
 
     /** Never blocks. */

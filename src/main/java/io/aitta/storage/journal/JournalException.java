@@ -6,7 +6,8 @@ import java.nio.file.Path;
 
 /**
  * A request to the journal has failed: its file is corrupt or in use, its disk or database fails, or its queue is full.
- * The message explains the problem and how to fix it. A write that fails with it may or may not be in the journal.
+ * The message explains the problem and how to fix it. A write that fails with this exception may or may not be in the
+ * journal.
  */
 public final class JournalException extends RuntimeException {
     private static final long serialVersionUID = 1L;

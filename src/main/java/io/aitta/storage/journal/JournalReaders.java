@@ -37,7 +37,9 @@ final class JournalReaders implements AutoCloseable {
         this.threads.allowCoreThreadTimeOut(true);
     }
 
-    /** Fails immediately when the queue is full or the journal is closed. */
+    /**
+     * Runs a read on one of the threads. The future fails immediately if the queue is full or the journal is closed.
+     */
     <T> CompletableFuture<T> submit(Callable<T> read) {
         CompletableFuture<T> future = new CompletableFuture<>();
         try {

@@ -2,15 +2,18 @@ package io.aitta.storage.journal;
 
 /**
  * The position of a record in the segment files, packed into a {@code long} so that the index needs no object for it:
- * the segment's slot (16 bits), the offset (30) and the length (18). Never 0.
+ * the segment's slot (its number modulo {@link #SLOTS}, 16 bits), the offset (30) and the length (18). Never 0.
  *
- * <p>A length of 128 KiB or more is rounded up to a multiple of 8 KiB. The record's header has the exact one.
+ * <p>A length of 128 KiB or more is rounded up to a multiple of 8 KiB. The record's header has the exact length.
  */
 final class Location {
     private static final int LENGTH_BITS = 18;
     private static final int OFFSET_BITS = 30;
 
-    /** The bit of the length that says that the others count units. */
+    /**
+     * The highest bit of the length field. If it is set, the other bits count units of {@link #UNIT_BYTES} instead of
+     * bytes.
+     */
     private static final int ROUNDED = 1 << LENGTH_BITS - 1;
 
     private static final int UNIT_BYTES = 8 << 10;

@@ -20,7 +20,7 @@ public final class OfflineBinlog implements AutoCloseable {
     /**
      * One replica's binlog.
      *
-     * @param persistenceId node and partition
+     * @param persistenceId names the node and the partition
      */
     public record Replica(String persistenceId) {}
 
@@ -110,7 +110,7 @@ public final class OfflineBinlog implements AutoCloseable {
     /**
      * Returns a page of rows starting at a sequence number, or an empty list at the end.
      *
-     * @throws JournalException if they cannot be read
+     * @throws JournalException if the rows cannot be read
      */
     public List<EventRow> rows(Replica replica, long from) {
         try {

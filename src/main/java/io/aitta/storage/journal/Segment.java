@@ -46,16 +46,25 @@ final class Segment implements Closeable {
     static final int HEADER_BYTES = 24;
     private static final int FRAME_HEADER_BYTES = 12;
     private static final int RECORD_HEADER_BYTES = 12;
-    /** Frames begin and end at multiples of this, so that none has fewer bytes in a sector. */
+    /**
+     * Frames begin and end at multiples of this many bytes, so that a frame's part of a sector is never shorter than
+     * the salt.
+     */
     private static final int ALIGNMENT = Long.BYTES;
-    /** Set in each salt, so that a few flipped bits cannot turn it into zeros. */
+    /** These bits are set in every salt, so that a few flipped bits cannot turn a salt into zeros. */
     private static final long SALT_BITS = 0x0101010101010101L;
     /** The unit that a disk writes atomically. */
     private static final int SECTOR_BYTES = 512;
-    /** The JDK keeps a direct buffer of the size of a thread's largest read or write of a heap buffer. */
+    /**
+     * The maximum size of one read or write of a heap buffer. It is limited because the JDK keeps, for each thread, a
+     * direct buffer as large as the thread's largest such transfer.
+     */
     private static final int MAX_TRANSFER_BYTES = 1 << 20;
 
-    /** One page. Linux caches a larger write as one folio, all of which each small frame would then make dirty. */
+    /**
+     * The buffer for preallocation, which writes one page at a time. Linux would cache a larger write as one folio, and
+     * each small frame would then make the whole folio dirty.
+     */
     private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(4096);
 
     private static final Logger LOG = LoggerFactory.getLogger(Segment.class);
@@ -75,18 +84,21 @@ final class Segment implements Closeable {
     private final byte[] header;
     private final long salt;
 
-    /** Null once the segment has an index file. Each read then opens the file, so that old segments need no descriptors. */
+    /**
+     * The open segment file; null once the segment has an index file. Each read then opens the file again, so that old
+     * segments need no file descriptors.
+     */
     private volatile FileChannel file;
 
     private volatile SegmentIndexFile indexFile;
 
-    /** The end of the last durable frame. */
+    /** The offset in the file at which the last durable frame ends. */
     private volatile int length = HEADER_BYTES;
     /** The offset of the last frame that {@link #scan} found. */
     private int lastFrame = HEADER_BYTES;
 
     private volatile int fileBytes;
-    /** The size of the records that the index refers to. */
+    /** The total size of this segment's live records: those that the {@link SegmentIndex} refers to. */
     int liveBytes;
 
     private Segment(Disk disk, Path path, FileChannel file, ByteBuffer header) throws IOException {
@@ -139,7 +151,10 @@ final class Segment implements Closeable {
         }
     }
 
-    /** An old segment as its index file describes it, without reading it; empty if the segment's file does not match. */
+    /**
+     * Creates the object for an old segment from the summary in its index file, without reading the segment. Empty if
+     * the segment's file is missing or does not match the summary.
+     */
     static Optional<Segment> of(Disk disk, Path path, long number, SegmentIndexFile.Summary summary)
             throws IOException {
         if (!Files.exists(path)) {
@@ -158,7 +173,7 @@ final class Segment implements Closeable {
         return header;
     }
 
-    /** Null if the segment has none. */
+    /** The segment's index file; null if it has none yet. */
     SegmentIndexFile indexFile() {
         return indexFile;
     }
@@ -183,12 +198,12 @@ final class Segment implements Closeable {
     // ---- recovery -----------------------------------------------------------------------------------------------
 
     /**
-     * Reads the whole file, checks it, and finds its length.
+     * Reads the whole file, verifies its checksums, and finds the segment's {@link #length()}.
      *
-     * @param durableLength up to here, frames are known to have been fsynced
+     * @param durableLength the offset up to which frames are known to have been fsynced, and so cannot be torn
      * @param content a heap buffer of at least {@link #fileBytes}
-     * @param records gets each record with its {@link Location}, in order
-     * @param corrupt also gets those of the records that are corrupt
+     * @param records gets the key of each record, even of a corrupt one, with its {@link Location}, in order
+     * @param corrupt collects the corrupt records
      * @throws CorruptDataException if there is corruption that cannot be attributed to certain records
      */
     void scan(int durableLength, ByteBuffer content, ObjLongConsumer<SegmentRecord.Key> records, CorruptRecords corrupt)
@@ -250,8 +265,9 @@ final class Segment implements Closeable {
     }
 
     /**
-     * Finds the one bit that makes a header match its checksum, and flips it in the buffer. For a header of 100 bytes,
-     * other corruption is mistaken for this with a probability of 2 in 10 million.
+     * Finds the single flipped bit that keeps a header from matching its checksum, and corrects it in the buffer.
+     * Throws if there is no such bit. For a header of 100 bytes, other corruption is mistaken for a single flipped bit
+     * with a probability of 2 in 10 million.
      */
     private void correctOneBit(ByteBuffer content, int at, int bytes, BooleanSupplier isIntact)
             throws CorruptDataException {
@@ -326,7 +342,10 @@ final class Segment implements Closeable {
         return lacksSector;
     }
 
-    /** Whether the file has only zeros in this range. One flipped bit among them does not make them a write. */
+    /**
+     * Whether the file has only zeros in this range, allowing for one flipped bit. The {@code content} must have had
+     * its salt toggled.
+     */
     private boolean isUnwritten(ByteBuffer content, int from, int to) {
         int bits = 0;
         for (int at = from; at < to && bits <= 1; at++) {
@@ -335,7 +354,10 @@ final class Segment implements Closeable {
         return bits <= 1;
     }
 
-    /** Adds the salt to the beginning of each sector, or removes it. The buffer belongs at this offset of the file. */
+    /**
+     * XORs the first 8 bytes of each sector with the salt, which either adds the salt or removes it. The buffer holds
+     * the bytes of the file from {@code offset} on.
+     */
     private void toggleSalt(ByteBuffer bytes, int offset) {
         for (int sector = -(offset % SECTOR_BYTES); sector < bytes.limit(); sector += SECTOR_BYTES) {
             if (sector >= 0 && sector + Long.BYTES <= bytes.limit()) {
@@ -358,8 +380,8 @@ final class Segment implements Closeable {
     }
 
     /**
-     * Writes the last frame again, for the next fsync. An earlier process may have failed to fsync it, and then the
-     * page cache can hold it as clean data that is not on the disk.
+     * Writes the last frame again, so that the next fsync makes it durable. An earlier process may have failed to fsync
+     * the frame, and the page cache can then hold it as clean data that is not on the disk.
      */
     void rewriteLastFrame() throws IOException {
         var frame = ByteBuffer.allocate(length - lastFrame);
@@ -441,7 +463,10 @@ final class Segment implements Closeable {
 
     // ---- reading ------------------------------------------------------------------------------------------------
 
-    /** Reads records with one system call, and adds them to a list. Their locations are in ascending order. */
+    /**
+     * Reads the records at {@code locations[from]} to {@code locations[to - 1]} with one system call, and adds them to
+     * a list. The locations must be in ascending order.
+     */
     void read(long[] locations, int from, int to, List<SegmentRecord> records) throws IOException {
         int start = Location.offset(locations[from]);
         var bytes = ByteBuffer.allocate(Math.min(Location.end(locations[to - 1]), length) - start);
@@ -467,7 +492,7 @@ final class Segment implements Closeable {
                 if (file != null) {
                     throw e;
                 }
-                // The segment has just got its index file.
+                // The file was closed because the segment has just got its index file. Open it again below.
             }
         }
         try (var reopened = disk.open(path, READ)) {

@@ -10,12 +10,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Frees the space of deleted records. Binlogs are purged in about the order in which they were written, so the oldest
- * segment can usually be deleted without rewriting anything. If an idle or lagging replica pins it, its live records
- * are appended to the log again. That happens if they are few, or if the log is more than half garbage; so the log
- * stays within twice its live data, or within {@code compact-above}.
+ * segment can usually be deleted without rewriting anything. If an idle or lagging replica pins the oldest segment, the
+ * segment's live records are appended to the log again. That happens if the live records are few, or if the log is more
+ * than half garbage; so the log stays within twice its live data, or within {@code compact-above}.
  *
- * <p>It works in small steps on the writer's thread, between group commits. It waits while the disk has no space for
- * all live records of the segment: copying a part would free nothing, and fail the writes of all replicas.
+ * <p>The cleaner works in small steps on the writer's thread, between group commits. It waits while the disk has no
+ * space for all live records of the segment: copying a part would free nothing, and fail the writes of all replicas.
  */
 final class SegmentCleaner {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentCleaner.class);
@@ -33,7 +33,10 @@ final class SegmentCleaner {
     private volatile boolean isSpaceLow;
     private long pausedUntil = System.nanoTime();
 
-    /** The segment that is being rewritten, and its records that were live when that started. */
+    /**
+     * The segment that is being rewritten; null if there is none. {@link #locations} has the records that were live
+     * when the rewrite started, and {@link #next} is the index of the next one to copy.
+     */
     private Segment source;
 
     private long[] locations;
@@ -45,7 +48,10 @@ final class SegmentCleaner {
         this.corruption = corruption;
     }
 
-    /** Lowers the garbage threshold until the log is below it. May be called from any thread. */
+    /**
+     * Lowers the tolerated share of garbage to 1/{@link #TIGHT}, until the cleaner has nothing more that it can do. May
+     * be called from any thread.
+     */
     void onLowSpace() {
         isSpaceLow = true;
     }

@@ -16,12 +16,12 @@ import java.util.stream.Stream;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
 
 /**
- * Finds the live records of a {@link SegmentLog}. The events of a binlog are kept as runs, each within one segment. The
- * {@link Location} of each event is in the heap only for the newest segments, and then moves to the segment's
- * {@link SegmentIndexFile}. Recovery and the writer both change the index by {@link #apply} and {@link #load}, so a restart
- * arrives at the same state. A record that is written again replaces its older copy.
+ * Finds the live records of a {@link SegmentLog}. The events of a binlog are kept as <em>runs</em> of consecutive
+ * events, each within one segment. The {@link Location} of each event is in the heap only for the newest segments, and
+ * then moves to the segment's {@link SegmentIndexFile}. Recovery and the writer both change the index by {@link #apply}
+ * and {@link #load}, so a restart arrives at the same state. A record that is written again replaces its older copy.
  *
- * <p>One thread changes it; any thread may read it.
+ * <p>One thread changes the index; any thread may read it.
  */
 final class SegmentIndex {
     /** The approximate heap that a run takes without its locations. */
@@ -33,10 +33,11 @@ final class SegmentIndex {
     record Snapshot(long sequenceNumber, long writtenAtMillis, long location) {}
 
     /**
-     * Consecutive events of a binlog in one segment.
+     * Consecutive events of a binlog in one segment, as a lookup returns them: {@code count} events from the sequence
+     * number {@code first} on.
      *
-     * @param position of the first event among the locations of the segment's index file
-     * @param locations null if they are in that file
+     * @param position the position of the first event among the locations in the segment's index file
+     * @param locations the events' locations; null if they must be read from that file
      */
     record Slice(int slot, long first, int count, int position, long[] locations) {}
 
@@ -51,7 +52,10 @@ final class SegmentIndex {
         long first;
         int count;
         int bytes;
-        /** Where the first event's location is: in {@link #locations}, or in the index file if that is null. */
+        /**
+         * The position of the first event's location: in {@link #locations}, or in the segment's index file if
+         * {@code locations} is null.
+         */
         int position;
 
         long[] locations;
@@ -77,7 +81,10 @@ final class SegmentIndex {
             bytes += Location.length(location);
         }
 
-        /** Returns the size of the removed events. Without locations it is an estimate, which adds up to the run's size. */
+        /**
+         * Removes the first events of the run, and returns their size in bytes. If the locations are not in the heap,
+         * the size is an estimate, but the estimates add up to the run's size once all its events are removed.
+         */
         int removeFirst(int events) {
             int removed = locations == null
                     ? (int) ((long) bytes * events / count)
@@ -100,7 +107,10 @@ final class SegmentIndex {
 
     private record OwnedRun(String persistenceId, Run run) {}
 
-    /** What the index file of a segment will have. Runs whose events were all removed stay here, empty. */
+    /**
+     * The index data of a segment that has no index file yet, from which that file will be written. A run whose events
+     * were all removed stays in the list, with a count of 0.
+     */
     private record Unfiled(List<OtherRecord> records, List<OwnedRun> runs) {
         Stream<OwnedRun> liveRuns() {
             return runs.stream().filter(owned -> owned.run().count > 0);
@@ -117,12 +127,15 @@ final class SegmentIndex {
 
         long deletedTo;
         /**
-         * The location of the latest deletion record. It stays live because it may be the only record of
-         * {@code highest}.
+         * The location of the latest {@code DELETE_EVENTS} record; 0 if there is none. The record stays live because it
+         * may be the only record of {@code highest}.
          */
         long deletion;
 
-        /** The position in {@link #runs} of the first run with this event or a later one. */
+        /**
+         * The position in {@link #runs} of the first run that has this event or a later one; the number of runs if
+         * there is none.
+         */
         int runFrom(long sequenceNumber) {
             int high = runs.size();
             int low = high > 0 && runs.get(high - 1).end() <= sequenceNumber ? high : 0;
@@ -239,7 +252,10 @@ final class SegmentIndex {
         return location;
     }
 
-    /** Removes the events from {@code from} up to, but not including, {@code end}. Returns their position in the runs. */
+    /**
+     * Removes the events from {@code from} up to, but not including, {@code end}. Returns the position in the binlog's
+     * runs at which a run with these events would be inserted.
+     */
     private int removeEvents(String id, Binlog binlog, long from, long end) {
         var runs = binlog.runs;
         int at = binlog.runFrom(from);
@@ -277,7 +293,7 @@ final class SegmentIndex {
         return unfiled.computeIfAbsent(slot, unused -> new Unfiled(new ArrayList<>(), new ArrayList<>()));
     }
 
-    /** What to write to the index file of a segment that has none. */
+    /** The contents for the index file of a segment that does not have one yet. */
     Contents contentsOf(int slot) {
         var runs = unfiled(slot)
                 .liveRuns()
@@ -295,7 +311,10 @@ final class SegmentIndex {
                 .toArray();
     }
 
-    /** Frees the heap for a segment that was deleted, or whose index file was written since the last change. */
+    /**
+     * Drops a segment's locations from the heap. Call it when the segment was deleted, or when its index file was
+     * written and the index has not changed since.
+     */
     synchronized void release(int slot) {
         int position = 0;
         for (var owned : unfiled(slot).liveRuns().toList()) {
@@ -315,7 +334,7 @@ final class SegmentIndex {
                 .toList();
     }
 
-    /** The locations of a segment's other live records. */
+    /** The locations of a segment's live records that are not events: checkpoints and deletions. */
     LongStream othersIn(int slot) {
         return binlogs.values().stream()
                 .flatMapToLong(Binlog::otherLocations)
@@ -338,8 +357,8 @@ final class SegmentIndex {
     }
 
     /**
-     * The first events in an inclusive range of sequence numbers that are in one run: about {@code bytes} of them, but at
-     * least one. Empty if the range has no events.
+     * The first events in an inclusive range of sequence numbers. The slice comes from a single run, and has about
+     * {@code bytes} of events, but at least one event. Empty if the range has no events.
      */
     synchronized Optional<Slice> events(String persistenceId, long from, long to, long bytes) {
         var binlog = of(persistenceId);

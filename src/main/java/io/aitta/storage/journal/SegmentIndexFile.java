@@ -34,14 +34,14 @@ final class SegmentIndexFile {
     private static final int VERSION = 1;
     private static final int HEADER_BYTES = 12;
 
-    /** A checkpoint or a deletion. */
+    /** A record that is not an event: a checkpoint or a deletion. */
     record OtherRecord(SegmentRecord.Key key, long location) {}
 
     /** Consecutive events of a binlog. The file has their locations in the order of the runs. */
     record EventRun(String persistenceId, long first, int count, int bytes) {}
 
     /**
-     * @param records all records of the segment but its events, in order
+     * @param records all records of the segment except its events, in order
      * @param runs the events that were live when the file was written, so none of {@code records} deletes them
      */
     record Contents(List<OtherRecord> records, List<EventRun> runs) {}
@@ -171,7 +171,10 @@ final class SegmentIndexFile {
         return found;
     }
 
-    /** Makes the next start scan the segment. The locations can still be read. */
+    /**
+     * Invalidates the file's header, so that the next start scans the segment. This process can still read the
+     * locations.
+     */
     void invalidate() throws IOException {
         try (var file = disk.open(path, WRITE)) {
             Segment.write(file, ByteBuffer.allocate(HEADER_BYTES), 0);

@@ -14,7 +14,7 @@ import scala.jdk.javaapi.CollectionConverters;
 
 /**
  * The journal plugin {@code segment-journal}. Pekko creates it; it uses the {@link Journal} that the ActorSystem's
- * configuration names. Events with tags or metadata are rejected, because it would lose those.
+ * configuration names. Events with tags or metadata are rejected, because the segment files cannot store them.
  */
 public final class SegmentJournalPlugin extends AsyncWriteJournal {
     private static final int REPLAY_BATCH_BYTES = 1 << 20;

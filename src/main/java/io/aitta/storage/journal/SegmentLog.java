@@ -53,8 +53,9 @@ final class SegmentLog implements BinlogReader {
     private static final String DIRECTORY = "segments";
     private static final String MANIFEST = "segments.manifest";
     /**
-     * An fsync that changes a file's size must also commit the file system's journal. So small frames overwrite zeros.
-     * Large ones simply extend the file: for them, writing each byte twice would cost more.
+     * After a frame below this size, the file is preallocated with zeros, which the next frames overwrite. That is
+     * faster, because an fsync that changes a file's size must also commit the file system's journal. Larger frames
+     * simply extend the file: for them, writing each byte twice would cost more.
      */
     private static final int SMALL_FRAME_BYTES = 32 << 10;
 
@@ -64,15 +65,18 @@ final class SegmentLog implements BinlogReader {
     /** Records at most this far apart are read with one system call. */
     private static final int MAX_GAP_BYTES = 8 << 10;
 
-    /** The newest segments get no index file: nearly all reads are of them, and they have what a restart replays. */
+    /**
+     * This many of the newest segments get no index file, and keep their locations in the heap. Nearly all reads go to
+     * these segments, and they hold the events that a restart replays.
+     */
     private static final int RECENT_SEGMENTS = 4;
 
     /** Opening reads this many index files at a time, because a cloud volume needs a millisecond for each read. */
     private static final int PARALLEL_INDEX_READS = 32;
 
     /**
-     * The most heap for the index. It grows with the segments times the binlogs that each has events of: 100 GB that 200
-     * replicas have written evenly take 60 MB.
+     * The maximum heap for the index. The index has a run for each segment and each binlog with events in that segment:
+     * 100 GB that 200 replicas have written evenly take 60 MB.
      */
     private static final long MAX_INDEX_BYTES = HeapShare.heapBytes() / 32;
 
@@ -114,10 +118,10 @@ final class SegmentLog implements BinlogReader {
     }
 
     /**
-     * Opens the log, or creates it. Nothing is written to one that is corrupt, unless it can do without its
-     * {@link CorruptRecords}.
+     * Opens the log, or creates it. Nothing is written to a corrupt log, unless all its {@link CorruptRecords} are
+     * expendable.
      *
-     * @throws JournalException if it is corrupt, missing in part, of another version, or not writable
+     * @throws JournalException if the log is corrupt, partly missing, of another version, or not writable
      */
     static SegmentLog open(Segment.Disk disk, Path journalDirectory, int segmentBytes) {
         return new SegmentLog(disk, journalDirectory, segmentBytes).recover(true);
@@ -199,7 +203,8 @@ final class SegmentLog implements BinlogReader {
             }
             if (!isIndexed) {
                 active.scan(isLast ? expected.durableLength() : sealedLength(number), content, index::apply, corrupt);
-                // At once, because the locations of all events might not fit into the heap.
+                // Write the index file right away, because the locations of all segments' events might not fit into the
+                // heap.
                 if (isWritable && corrupt.isEmpty() && number <= expected.last() - RECENT_SEGMENTS) {
                     writeIndexFile(active);
                 }
@@ -213,7 +218,7 @@ final class SegmentLog implements BinlogReader {
     }
 
     /**
-     * Makes the next segment on disk the active one.
+     * Adds the next segment during recovery, and makes it the active segment.
      *
      * @param summary null if the segment has no valid index file
      * @return whether the index has the segment's records now; otherwise the caller must scan the segment
@@ -226,7 +231,10 @@ final class SegmentLog implements BinlogReader {
         return indexed.isPresent();
     }
 
-    /** The summaries of the segments from {@code first} up to, but not including, {@code end} that have one. */
+    /**
+     * Reads in parallel the index file summaries of the segments from {@code first} to {@code end} (exclusive), by
+     * segment number. Segments without a valid index file are left out.
+     */
     private Map<Long, SegmentIndexFile.Summary> readSummaries(long first, long end) {
         var reads = new HashMap<Long, FutureTask<Optional<SegmentIndexFile.Summary>>>();
         for (long number = first; number < end; number++) {
@@ -247,7 +255,7 @@ final class SegmentLog implements BinlogReader {
         return summaries;
     }
 
-    /** The length of a segment before the last one, which the header of the next segment has. */
+    /** The length of a segment other than the last, which is recorded in the header of the following segment. */
     private int sealedLength(long number) throws IOException {
         try (var next = Segment.open(disk, pathOf(number + 1), number + 1, false)) {
             return next.previousLength;
@@ -285,8 +293,8 @@ final class SegmentLog implements BinlogReader {
 
     /**
      * Rolls the files back to the last known durable state, and checks that the disk accepts writes. A failed fsync is
-     * never retried, because the kernel may have dropped the dirty pages and would report success. Its frame is
-     * truncated instead.
+     * never retried, because the kernel may have dropped the dirty pages and would report success. The frame of the
+     * failed fsync is truncated instead.
      */
     void repair() throws IOException {
         if (isIndexBehind) {
@@ -305,7 +313,8 @@ final class SegmentLog implements BinlogReader {
                 Files.delete(indexPathOf(number));
             }
         }
-        // The cleaner does not run before the probe has succeeded, which may need this space.
+        // Delete dead segments here: the test write below may need their space, and the cleaner does not run until that
+        // write has succeeded.
         while (isOldestDead()) {
             deleteOldest();
         }
@@ -359,7 +368,7 @@ final class SegmentLog implements BinlogReader {
         return directory.toFile().getUsableSpace() > recordBytes + 2L * PREALLOCATED_BYTES;
     }
 
-    /** How long the fsync of the last {@link #append} took. */
+    /** How long the fsync of the last {@link #append} took, in nanoseconds. */
     long syncNanos() {
         return syncNanos;
     }
@@ -383,7 +392,7 @@ final class SegmentLog implements BinlogReader {
         writeIndexFiles();
     }
 
-    /** Gives each segment but the newest ones an index file. */
+    /** Writes the missing index files of all segments except the {@link #RECENT_SEGMENTS} newest. */
     private void writeIndexFiles() {
         for (long number = oldest.number; number <= active.number - RECENT_SEGMENTS; number++) {
             if (segment(number).indexFile() == null && !writeIndexFile(segment(number))) {
@@ -392,7 +401,9 @@ final class SegmentLog implements BinlogReader {
         }
     }
 
-    /** @return false if that has failed. The locations then stay in the heap until the next attempt */
+    /**
+     * @return false if the index file could not be written. The locations then stay in the heap until the next attempt
+     */
     private boolean writeIndexFile(Segment segment) {
         int slot = slotOf(segment.number);
         Path path = indexPathOf(segment.number);
@@ -409,7 +420,7 @@ final class SegmentLog implements BinlogReader {
         return isWritten;
     }
 
-    /** Whether the oldest segment has no live records, and will get none. */
+    /** Whether the oldest segment has no live records and is not the active segment, so that it can be deleted. */
     boolean isOldestDead() {
         return oldest != active && oldest.liveBytes == 0;
     }
@@ -447,7 +458,7 @@ final class SegmentLog implements BinlogReader {
         return active;
     }
 
-    /** The length of all segments. */
+    /** The total length of all segments in bytes, including garbage but not preallocated space. */
     long bytes() {
         return bytes;
     }
@@ -457,13 +468,15 @@ final class SegmentLog implements BinlogReader {
     }
 
     /**
-     * The most live bytes that the log should have. It must not run out of slots even if half of it is garbage and its
-     * segments are half empty, and its index must fit into {@link #MAX_INDEX_BYTES}. May be called from any thread.
+     * The maximum size of the live records that the log should hold, in bytes. The log must not run out of
+     * {@link Location#SLOTS} even if half of it is garbage and its segments are half empty, and its index must fit into
+     * {@link #MAX_INDEX_BYTES}. May be called from any thread.
      */
     long maxLiveBytes() {
         long bySlots = (long) Location.SLOTS * segmentBytes / 4;
         double indexUse = (double) index.heapBytes() / MAX_INDEX_BYTES;
-        // A small index says nothing about how the index will grow.
+        // Extrapolate from the index only when it has used half of its limit, because a small index says nothing about
+        // how it will grow.
         return indexUse < 0.5 ? bySlots : Math.min(bySlots, (long) (liveBytes / indexUse));
     }
 
@@ -489,7 +502,8 @@ final class SegmentLog implements BinlogReader {
         long left = maxBytes;
         for (long next = from; ; ) {
             var slice = index.events(persistenceId, next, to, left).orElse(null);
-            // If the rows were purged during the read, those that follow would leave a gap.
+            // Also stop if the next rows were purged during the read: continuing after them would leave a gap in the
+            // result.
             if (slice == null || !rows.isEmpty() && (left <= 0 || next <= index.deletedTo(persistenceId))) {
                 return rows;
             }
@@ -550,14 +564,17 @@ final class SegmentLog implements BinlogReader {
         }
     }
 
-    /** If a segment was deleted since a lookup, the index now has the new locations of its records, so the reader retries. */
+    /**
+     * Rethrows a read failure unless its segment was deleted since the lookup. In that case the index has the new
+     * locations of the segment's live records, and the caller retries.
+     */
     private void requireDeleted(int slot, IOException failure) throws IOException {
         if (bySlot.containsKey(slot)) {
             throw failure;
         }
     }
 
-    /** The live records of a segment, in ascending order. Only for the thread that writes. */
+    /** The locations of a segment's live records, in ascending order. Only for the thread that writes. */
     long[] liveIn(Segment segment) throws IOException {
         int slot = slotOf(segment.number);
         return LongStream.concat(LongStream.of(locationsOf(slot, index.eventsIn(slot))), index.othersIn(slot))
@@ -565,7 +582,10 @@ final class SegmentLog implements BinlogReader {
                 .toArray();
     }
 
-    /** @param slices of one segment, and from one lookup */
+    /**
+     * @param slices all in the segment with this slot, and from one lookup in the index, so that either all or none of
+     *     them have their locations in the heap
+     */
     private long[] locationsOf(int slot, List<SegmentIndex.Slice> slices) throws IOException {
         if (slices.isEmpty() || slices.get(0).locations() != null) {
             return slices.stream()
@@ -604,7 +624,11 @@ final class SegmentLog implements BinlogReader {
         return segment;
     }
 
-    /** Only a scan finds the {@link CorruptRecords} of a segment, and lets the log do without them. */
+    /**
+     * Invalidates the segment's index file, so that the next start scans the segment, and returns {@code evidence} for
+     * the caller to throw. Only a scan finds the {@link CorruptRecords} of a segment, and can discard the expendable
+     * ones.
+     */
     private static CorruptDataException scanAtNextStart(Segment segment, CorruptDataException evidence) {
         try {
             if (segment.indexFile() != null) {

@@ -7,8 +7,9 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 
 /**
- * Records which segments exist, so that a lost or truncated file is not mistaken for a shorter log. It is overwritten
- * in place, like PostgreSQL's control file: a part of one sector is written atomically, and needs no free space.
+ * Records which segments exist, so that a lost or truncated file is not mistaken for a shorter log. The manifest is
+ * overwritten in place, like PostgreSQL's control file: it fits into one sector, so the write is atomic and needs no
+ * free space.
  *
  * <pre>
  *   checksum (4)  version (4)  first (8)  last (8)  durable length (4)

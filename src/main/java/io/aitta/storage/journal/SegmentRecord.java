@@ -15,11 +15,14 @@ import java.nio.ByteBuffer;
  *
  * Numbers are big-endian. Strings are UTF-8, after their length (2).
  *
- * @param row for a deletion, only its sequence number has a meaning
+ * @param row the event or checkpoint. In a deletion record, only the row's sequence number is used
  */
 record SegmentRecord(Kind kind, String persistenceId, EventRow row) {
     private static final int FIXED_BYTES = 1 + 2 * Long.BYTES + Integer.BYTES + 4 * Short.BYTES;
-    /** Small enough that a record with the largest payload still fits the index's length field. */
+    /**
+     * The maximum size of all strings of a record together. It is small enough that a record with the largest payload
+     * still fits the length field of a {@link Location}.
+     */
     private static final int MAX_STRING_BYTES = 4096;
 
     /** The ordinal is persisted, so add new kinds at the end. */
@@ -47,7 +50,7 @@ record SegmentRecord(Kind kind, String persistenceId, EventRow row) {
             return FIXED_BYTES + Short.toUnsignedInt(bytes.getShort(at + FIXED_BYTES - Short.BYTES));
         }
 
-        /** Reads from the buffer's position, and moves it to the rest of the record. */
+        /** Decodes a key at the buffer's position, and advances the position past the key. */
         static Key decode(ByteBuffer bytes) {
             Kind kind = Kind.ALL[bytes.get()];
             long sequenceNumber = bytes.getLong();

@@ -10,7 +10,8 @@ import scala.concurrent.Future;
 
 /**
  * The snapshot store plugin {@code segment-snapshot-store}. Snapshots share the files and the group commits of
- * {@link SegmentJournalPlugin}, and have the size limit of events. One with metadata fails, because that would be lost.
+ * {@link SegmentJournalPlugin}, and have the size limit of events. Saving a snapshot with metadata fails, because the
+ * segment files cannot store the metadata.
  */
 public final class SegmentSnapshotPlugin extends SnapshotStore {
     private final Journal journal = Journal.of(context().system());

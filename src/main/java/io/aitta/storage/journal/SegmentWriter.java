@@ -28,11 +28,17 @@ import org.slf4j.LoggerFactory;
  */
 final class SegmentWriter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentWriter.class);
-    /** A write of this size still fits in a maximum-size segment when it is added to a full group. */
+    /**
+     * The maximum size of one write. A write of this size still fits in a maximum-size segment when it is added to a
+     * full group commit.
+     */
     private static final long MAX_WRITE_BYTES = SizeLimits.ENTRY;
 
     private static final long MIN_CLEANING_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
-    /** The maximum sleep time. It bounds the delay of a write if the round that queued it hangs. */
+    /**
+     * The maximum sleep time of the writer. The writer is woken at the end of the {@link Round} that has queued a
+     * write, so this bounds the delay if that round hangs.
+     */
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final SegmentLog log;
@@ -43,9 +49,9 @@ final class SegmentWriter implements AutoCloseable {
     private final Thread thread = new Thread(this::run, "aitta-journal-writer");
     private final Runnable wake = () -> LockSupport.unpark(thread);
     private volatile boolean closing;
-    /** When the work in progress started; null if the writer is idle. */
+    /** The {@link System#nanoTime} at which the work in progress started; null if the writer is idle. */
     private volatile Long busySinceNanos;
-    /** Null while the log can be written. */
+    /** The error that keeps the log from being written until it is repaired; null while the log can be written. */
     private volatile Throwable failure;
 
     private long repairAtNanos;
@@ -89,7 +95,7 @@ final class SegmentWriter implements AutoCloseable {
     /**
      * Queues a change of one binlog.
      *
-     * @param bytes an upper bound on the size of its events and snapshots
+     * @param bytes an upper bound on the size of the change's events and snapshots
      * @param change runs on the writer's thread, when the index shows all earlier changes of this binlog. It adds its
      *     records to the list, or throws {@link JournalException} to fail only this change
      */
@@ -173,7 +179,8 @@ final class SegmentWriter implements AutoCloseable {
     }
 
     /**
-     * Collects queued writes in order. A second write to the same binlog ends the group, because it must see the first.
+     * Collects queued writes for one group commit, in order. A second write to the same binlog ends the group, because
+     * it must see the effect of the first write in the index.
      */
     private void gather(List<Write<?>> group) {
         var binlogs = new HashSet<String>();

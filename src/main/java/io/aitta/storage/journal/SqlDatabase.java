@@ -29,7 +29,10 @@ interface SqlDatabase {
         return false;
     }
 
-    /** Any thread may call this. It borrows the connection only if it needs it. */
+    /**
+     * The size of the database in bytes. Any thread may call this method, which borrows the connection from
+     * {@code source} only if it needs one.
+     */
     long sizeBytes(Supplier<Connection> source) throws SQLException;
 
     /** Releases the database after a failure, and leaves it in the state in which a crash would leave it. */

@@ -38,7 +38,10 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
     private static final Binlogs.Plugins PLUGINS = new Binlogs.Plugins("jdbc-journal", "jdbc-snapshot-store");
     private static final long TIDY_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
-    /** Each replica has few actions in progress, and would treat a rejection as a failure of the journal. */
+    /**
+     * The capacity of Slick's queue. It is meant never to be reached: each replica has only a few actions in progress,
+     * and would treat a rejection as a failure of the journal.
+     */
     private static final int MAX_QUEUED_ACTIONS = 10_000;
 
     private record Write(String persistenceId, long bytes, CompletableFuture<Void> ended) {}
@@ -50,13 +53,13 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
     private final Set<String> persistenceIds = ConcurrentHashMap.newKeySet();
     private final Set<Write> writes = ConcurrentHashMap.newKeySet();
     private final Queue<Removal> removals = new ConcurrentLinkedQueue<>();
-    /** The persistence ids of the removals. */
+    /** The persistence id of each queued removal, with one occurrence for each removal. */
     private final Multiset<String> removing = ConcurrentHashMultiset.create();
 
     private final Thread thread = new Thread(this::run, "aitta-journal-sql");
     private volatile boolean closing;
     private volatile boolean isUntidy;
-    /** Null until a plugin needs it, because Slick takes long to load. */
+    /** The Slick database; null until a plugin needs it, because Slick takes long to load. */
     private JdbcBackend.JdbcDatabaseDef slick;
 
     SqlJournal(SqlDatabase database, JournalSettings settings, JournalMetrics metrics, Corruption corruption)
@@ -105,7 +108,10 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
         return Option.apply(1);
     }
 
-    /** Counts a write of a plugin until it completes. The returned future has its result, and completes after that. */
+    /**
+     * Tracks a plugin's write as in flight until it completes. The returned future has the write's result, and
+     * completes after the tracking has ended.
+     */
     <T> Future<T> track(String persistenceId, long bytes, Future<T> write) {
         persistenceIds.add(persistenceId);
         var counted = new Write(persistenceId, bytes, new CompletableFuture<>());
@@ -189,26 +195,29 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
         long tidyAt = System.nanoTime();
         while (!closing || !removals.isEmpty()) {
             if (removals.isEmpty()) {
-                LockSupport.parkNanos(hasChores() ? TIDY_PAUSE_NANOS : IDLE_NANOS);
+                LockSupport.parkNanos(isMaintenanceDue() ? TIDY_PAUSE_NANOS : IDLE_NANOS);
             } else {
                 removeSome();
             }
-            if (!closing && hasChores() && System.nanoTime() - tidyAt >= 0) {
+            if (!closing && isMaintenanceDue() && System.nanoTime() - tidyAt >= 0) {
                 tidy();
                 tidyAt = System.nanoTime() + TIDY_PAUSE_NANOS;
             }
         }
     }
 
-    /** Maintenance also reopens a failed database, even if there are no requests. */
-    private boolean hasChores() {
+    /**
+     * Whether maintenance is due: after a write, or after a failure, because maintenance reopens a failed database even
+     * if there are no requests.
+     */
+    private boolean isMaintenanceDue() {
         return isUntidy || source.failure().isPresent();
     }
 
     private void tidy() {
         isUntidy = false;
         try {
-            if (source.belowJdbc(database::tidy)) {
+            if (source.withDriverConnection(database::tidy)) {
                 isUntidy = true;
             }
         } catch (SQLException | JournalException e) {
@@ -254,7 +263,7 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
     /** @return whether the removal is complete */
     private static boolean removeChunk(Connection connection, Removal removal) throws SQLException {
         String id = removal.persistenceId();
-        // The plugin takes the next sequence number from the newest row.
+        // A purge keeps the newest row, because the plugin takes the next sequence number from it.
         long last = SqlTables.highest(connection, id) - (removal.isDrop() ? 0 : 1);
         if (SqlTables.deleteOldest(connection, id, Math.min(removal.toSequence(), last))) {
             return false;
@@ -263,7 +272,7 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
         return true;
     }
 
-    /** Gives the queued removals some time, then closes the database. Idempotent. */
+    /** Waits up to {@link SqlSource#CLOSE_SECONDS} for the queued removals, then closes the database. Idempotent. */
     @Override
     public synchronized void close() {
         if (closing) {
@@ -275,7 +284,8 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
             Uninterruptibles.joinUninterruptibly(thread, SqlSource.CLOSE_SECONDS, TimeUnit.SECONDS);
             source.close();
         } finally {
-            // After the database, because this interrupts Slick's thread, which would close H2's file.
+            // Close Slick's executor after the database, because closing it interrupts Slick's thread, which would
+            // close H2's file.
             if (slick != null) {
                 slick.executor().close();
             }

@@ -43,16 +43,16 @@ final class SqlSource implements AutoCloseable {
     private final JournalMetrics metrics;
     private final Corruption corruption;
     private final Semaphore permit = new Semaphore(1, true);
-    /** When the call in progress started; null if there is none. */
+    /** The {@link System#nanoTime} at which the call in progress started; null if there is none. */
     private volatile Long busySinceNanos;
-    /** Why the database is not open; null while it is. */
+    /** The error because of which the database is not open; null while it is open. */
     private volatile Throwable failure;
 
     /** Null while the database is not open. */
     private volatile Connection connection;
 
     private volatile boolean isClosed;
-    /** Guarded by the permit. */
+    /** The {@link System#nanoTime} from which a failed database may be opened again. Guarded by {@link #permit}. */
     private long reopenAtNanos;
 
     /** Opens the database on the calling thread, so that the caller gets its errors. */
@@ -86,8 +86,11 @@ final class SqlSource implements AutoCloseable {
         return new Loan().watched(Connection.class, connection);
     }
 
-    /** Borrows the unwrapped driver connection, with the usual failure handling. */
-    <T> T belowJdbc(Work<T> work) throws SQLException {
+    /**
+     * Borrows the connection and runs {@code work} on the driver's own connection object instead of the proxy, with the
+     * usual failure handling.
+     */
+    <T> T withDriverConnection(Work<T> work) throws SQLException {
         var borrowed = borrow();
         try (borrowed) {
             return watch(() -> work.on(connection));
@@ -179,7 +182,7 @@ final class SqlSource implements AutoCloseable {
                 throw new SQLException("the journal's connection was given back");
             }
             if (isClose && target instanceof Connection) {
-                giveBack();
+                returnToPool();
                 return null;
             }
             if (connection == null) {
@@ -198,7 +201,7 @@ final class SqlSource implements AutoCloseable {
             return result instanceof Statement ? watched(method.getReturnType(), result) : result;
         }
 
-        private void giveBack() throws SQLException {
+        private void returnToPool() throws SQLException {
             isReturned = true;
             try {
                 if (connection == null) {
@@ -222,7 +225,7 @@ final class SqlSource implements AutoCloseable {
         }
     }
 
-    /** Waits a while for the connection, and closes the database. */
+    /** Waits up to {@link #CLOSE_SECONDS} for the connection to be returned, and closes the database. */
     @Override
     public void close() {
         boolean isFree = Uninterruptibles.tryAcquireUninterruptibly(permit, CLOSE_SECONDS, TimeUnit.SECONDS);

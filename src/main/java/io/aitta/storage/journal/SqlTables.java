@@ -18,7 +18,10 @@ import java.util.Optional;
 final class SqlTables {
     /** The version of the tables and rows that this code reads and writes. */
     private static final int VERSION = 2;
-    /** H2 needs many times the size of a commit in memory, in one array. */
+    /**
+     * The maximum size of the events that one statement deletes, because H2 needs many times the size of a commit in
+     * memory, in one array.
+     */
     private static final long BYTES_DELETED_AT_ONCE = 1 << 20;
 
     private static final int ROWS_AT_ONCE = 256;

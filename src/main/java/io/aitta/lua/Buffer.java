@@ -1,6 +1,6 @@
 package io.aitta.lua;
 
-/** Builds a Lua string on the Java heap, within the limit. Each character is a byte. */
+/** Builds a Lua string on the Java heap, within the script's {@link Limits}. Each character stands for one byte. */
 final class Buffer {
     private static final int STEP_BYTES = 64 << 10;
 

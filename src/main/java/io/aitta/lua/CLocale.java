@@ -7,10 +7,10 @@ import com.kenai.jffi.Library;
  * library's locale from the environment. The locale of the process belongs to the application, and stays as it is.
  */
 final class CLocale {
-    /** The six categories of POSIX, which have the lowest bits in glibc, musl and macOS. */
+    /** The mask of POSIX's six locale categories, which are the lowest six bits in glibc, musl and macOS. */
     private static final int ALL_CATEGORIES = 0x3f;
 
-    /** 0 on Windows, which has no such function. */
+    /** The address of the C function {@code uselocale}; 0 on Windows, which has no such function. */
     private static final long USELOCALE = Library.getDefault().getSymbolAddress("uselocale");
 
     private static final long LOCALE = USELOCALE == 0 ? 0 : create();
@@ -28,7 +28,7 @@ final class CLocale {
         return locale;
     }
 
-    /** Returns the thread's previous locale, for {@link #restore}. */
+    /** Switches the current thread to the C locale, and returns its previous locale for {@link #restore}. */
     static long enter() {
         return use(LOCALE);
     }

@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
 
 /** {@code cjson.decode}. Unlike a JSON library, it passes on the bytes of strings whether or not they are UTF-8. */
 final class JsonDecoder {
-    /** For error messages, by first character. */
+    /** The token names that cjson uses in error messages, by the token's first character. */
     private static final Map<Character, String> TOKENS = Map.of(
             '\0',
             "T_END",

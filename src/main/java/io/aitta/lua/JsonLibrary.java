@@ -8,9 +8,12 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 
-/** The {@code cjson} library: its settings, which do not outlast a script, and its encoder. */
+/** The {@code cjson} library: its settings, which are reset before each script, and its encoder. */
 final class JsonLibrary {
-    /** The characters that have a short escape sequence, and the letters of these sequences. */
+    /**
+     * The characters that have a short escape sequence in JSON. {@link #ESCAPES} has, at the same index, the character
+     * that follows the backslash.
+     */
     static final String ESCAPED = "\"\\/\b\f\n\r\t";
 
     static final String ESCAPES = "\"\\/bfnrt";
@@ -71,7 +74,10 @@ final class JsonLibrary {
         return settings.getOrDefault(setting, setting.initial);
     }
 
-    /** A function that sets the settings for which it gets arguments, and returns them all. */
+    /**
+     * Creates a Lua function for some settings. It takes their new values as optional arguments, and returns the
+     * current values of all of them.
+     */
     private LuaFunction accessor(Setting... parameters) {
         return stack -> {
             stack.resize(parameters.length);
@@ -102,7 +108,7 @@ final class JsonLibrary {
                 .decode();
     }
 
-    /** Pops a value. */
+    /** Pops the top value, and appends its JSON to {@code out}. */
     private void encode(LuaStack stack, Buffer out, int depth) {
         switch (stack.type(-1)) {
             case NIL, USERDATA -> out.add("null");
@@ -153,7 +159,10 @@ final class JsonLibrary {
         return shape.maxPosition() > 0 && !isSparse;
     }
 
-    /** Lua itself formats numbers with the default precision. */
+    /**
+     * Formats a number by Lua's own conversion to a string, which has cjson's default precision of 14 digits. If the
+     * script has set a precision, the number is rounded first.
+     */
     private String format(LuaStack stack, double number) {
         if (!Double.isFinite(number) && get(Setting.ENCODE_INVALID_NUMBERS) == 0) {
             throw cannotSerialize(Type.NUMBER, "must not be NaN or Inf");

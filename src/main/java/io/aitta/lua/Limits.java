@@ -10,29 +10,43 @@ import java.util.function.Predicate;
 /**
  * Enforces the limits of one Lua state, and aborts its script.
  *
- * <p><b>Memory.</b> Lua code allocates through {@link #reallocate}, which fails beyond the limit. Lua handles that with
- * {@code longjmp}, which must never cross a Java frame. So while Java code runs, Lua has its default allocator, and
- * {@link LuaStack} calls {@link #checkMemory}. Lua exits the process if an allocation fails outside a protected call;
- * {@code sandbox.lua} makes those allocations in advance. A script that grows large also needs {@link SharedMemory}.
+ * <p><b>Memory.</b> Lua code allocates through {@link #reallocate}, which fails beyond the limit. Lua handles a failed
+ * allocation with {@code longjmp}, which must never cross a Java frame. So while Java code runs, Lua has its default
+ * allocator, and {@link LuaStack} calls {@link #checkMemory}. Lua exits the process if an allocation fails outside a
+ * protected call; {@code sandbox.lua} makes those allocations in advance. A script that grows large also needs
+ * {@link SharedMemory}.
  *
- * <p><b>Time.</b> Counting instructions is not enough, since one of them can compare megabytes. A watchdog thread
- * installs a debug hook, which Lua permits at any time. Every further instruction then raises an error, so {@code pcall}
- * cannot resume the script. The watchdog counts its own ticks, so that a pause of the whole process aborts nothing.
+ * <p><b>Time.</b> Counting instructions is not enough, since a single instruction can compare megabytes. A watchdog
+ * thread installs a debug hook, which Lua permits at any time. Every further instruction then raises an error, so
+ * {@code pcall} cannot resume the script. The watchdog counts its own ticks instead of reading a clock, so that a pause
+ * of the whole process aborts nothing.
  */
 public final class Limits {
-    /** The lowest memory limit. Includes garbage that is not collected yet. */
+    /**
+     * The minimum memory limit of a Lua state; {@link #allowRequestsOf} may raise the limit. Garbage that is not
+     * collected yet counts towards it.
+     */
     static final long MEMORY_BYTES = 64 << 20;
 
     /** The maximum nesting of JSON and MessagePack. Redis's 1,000 levels can overflow the thread's stack. */
     static final int DEPTH = 250;
 
-    /** The lowest limit for the size of a string on the Java heap. */
+    /**
+     * The minimum limit for the size of a string that a library function holds on the Java heap;
+     * {@link #allowRequestsOf} may raise the limit.
+     */
     private static final int BUFFER_BYTES = 8 << 20;
 
-    /** The bytes on the heap for each byte of a buffer, which grows by doubling, and is copied twice on its way to Lua. */
+    /**
+     * How many bytes of heap are counted for each byte of a {@link Buffer}, which grows by doubling and is copied twice
+     * on its way to Lua.
+     */
     private static final int BUFFER_COPIES = 4;
 
-    /** Shared memory is claimed in these steps. The first is free, so that a small script always runs. */
+    /**
+     * {@link SharedMemory} is claimed in steps of this size. The first step needs no claim, so that a small script
+     * always runs.
+     */
     private static final long STEP_BYTES = 1 << 20;
 
     private static final SharedMemory SHARED = new SharedMemory();
@@ -44,14 +58,14 @@ public final class Limits {
 
     private static final ScheduledExecutorService WATCHDOG = newWatchdog();
 
-    /** For tests: is asked before each allocation whether it shall fail. */
+    /** For tests: called before each allocation, which fails if the predicate returns true. */
     static volatile Predicate<Limits> injectedFailure = limits -> false;
 
-    /** Aborts a script, which cannot catch it. */
+    /** Aborts a script that has exceeded a limit. The script cannot catch it. */
     public static class Exceeded extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        /** @param limit such as "the memory limit" */
+        /** @param limit names the limit in the error message, such as "the memory limit" */
         public Exceeded(String limit) {
             super("the script exceeded " + limit + ", and had no effect", null, false, false);
         }
@@ -71,7 +85,7 @@ public final class Limits {
     private final long limitedAllocator;
     private final NativeScope scope;
 
-    /** The main thread and the coroutines of the running script; empty between scripts. */
+    /** The {@code lua_State} pointers of the running script's main thread and coroutines; empty between scripts. */
     private final List<Long> threads = new ArrayList<>();
 
     private long memoryBytes = MEMORY_BYTES;
@@ -80,7 +94,7 @@ public final class Limits {
     private boolean isTicking;
     private long usedBytes;
 
-    /** What the script may hold before it claims more. */
+    /** The total bytes that the script may hold before it must claim more {@link SharedMemory}. */
     private long grantedBytes = STEP_BYTES;
 
     private boolean mayClaim = true;
@@ -94,7 +108,9 @@ public final class Limits {
         this.scope = scope;
     }
 
-    /** Its thread exits when no scripts run, so it does not outlive an embedded node. */
+    /**
+     * Creates the watchdog's executor. Its thread exits when no scripts run, so it does not outlive an embedded node.
+     */
     private static ScheduledExecutorService newWatchdog() {
         var watchdog = new ScheduledThreadPoolExecutor(1, work -> {
             var thread = new Thread(work, "aitta-script-watchdog");
@@ -128,7 +144,11 @@ public final class Limits {
         nanosLeft += nanos;
     }
 
-    /** @param thread must not be garbage collected before {@link #stop} */
+    /**
+     * Registers a Lua thread (the main thread or a coroutine), so that aborting the script interrupts it.
+     *
+     * @param thread a {@code lua_State} pointer, which must not be garbage collected before {@link #stop}
+     */
     synchronized void watch(long thread) {
         threads.add(thread);
     }
@@ -141,7 +161,10 @@ public final class Limits {
         return !threads.isEmpty();
     }
 
-    /** To be called when the state is small again, or closed. Until then, another script can abort this one. */
+    /**
+     * Releases this state's claim on {@link SharedMemory}. Call it when the state is small again, or closed. Until
+     * then, the claim of another script can abort this state.
+     */
     void releaseSharedMemory() {
         if (hasClaim) {
             hasClaim = false;
@@ -182,8 +205,9 @@ public final class Limits {
     }
 
     /**
-     * A hook must be C code, since it ends with {@code longjmp}. That of an aborted script allocates, which fails. It
-     * cannot be {@code lua_error}, which overwrites the frame's function if there is no value on the stack.
+     * Sets the debug hook of a Lua thread. A hook must be C code, since it ends with {@code longjmp}. For an aborted
+     * script the hook is {@code lua_newthread}, whose allocation fails and so raises an error. It cannot be
+     * {@code lua_error} then, which overwrites the frame's function if there is no value on the stack.
      */
     private synchronized void hook(long thread, int events) {
         if (isAborted()) {
@@ -207,7 +231,7 @@ public final class Limits {
     void enterLua() {
         LuaApi.lua_setallocf.call(state, limitedAllocator);
         usedBytes = usedBytes();
-        // Java code may have grown a table or a stack since it last checked.
+        // Java code may have grown a table or a stack since the last memory check.
         mayHold(usedBytes, 0);
     }
 
@@ -234,7 +258,10 @@ public final class Limits {
         check();
     }
 
-    /** Returns false if the script is aborted, now or earlier. */
+    /**
+     * Checks that the script may hold this much memory, and claims {@link SharedMemory} if necessary. Aborts the script
+     * if it may not. Returns false if the script is aborted, now or earlier.
+     */
     private boolean mayHold(long luaBytes, long heapBytes) {
         if (luaBytes > memoryBytes || !mayClaim && luaBytes + heapBytes > grantedBytes) {
             abort(outOfMemory());

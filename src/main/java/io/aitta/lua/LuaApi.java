@@ -55,7 +55,10 @@ enum LuaApi {
 
     private static final Invoker INVOKER = Invoker.getInstance();
 
-    /** Fits all functions with up to four parameters, since C ignores further arguments. */
+    /**
+     * A signature with four integer parameters. It fits all functions with up to four, since a C function ignores extra
+     * arguments.
+     */
     static final CallContext INTEGERS = signature(Type.SINT64, Type.SINT64, Type.SINT64, Type.SINT64, Type.SINT64);
 
     private static final CallContext TAKES_NUMBER = signature(Type.SINT64, Type.SINT64, Type.DOUBLE);

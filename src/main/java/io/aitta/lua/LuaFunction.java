@@ -3,7 +3,7 @@ package io.aitta.lua;
 /** A function that scripts can call. Any exception other than {@link LuaError} aborts the script. */
 @FunctionalInterface
 public interface LuaFunction {
-    /** Returned to raise the value on top of the stack as an error. */
+    /** The return value of {@link #call} that raises the value on top of the stack as a Lua error. */
     int RAISE = -1;
 
     /**

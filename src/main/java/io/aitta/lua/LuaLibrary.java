@@ -9,11 +9,11 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Loads Lua's native library when the first script runs. As with RocksDB's, the unpacked file is removed at once, so a
- * node that is killed leaves nothing behind.
+ * Loads Lua's native library when the first script runs. As with RocksDB's library, the unpacked file is removed right
+ * after loading, so a node that is killed leaves nothing behind.
  */
 public final class LuaLibrary {
-    /** Where jffi unpacks its own native library. */
+    /** The system property that tells jffi where to unpack its own native library. */
     private static final String JFFI_DIRECTORY = "jffi.extract.dir";
 
     private static final Path TEMPORARY = Path.of(System.getProperty("java.io.tmpdir"));

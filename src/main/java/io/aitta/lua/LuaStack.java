@@ -8,10 +8,13 @@ import java.util.Locale;
  * {@link String}, each character is a byte. Tables are accessed without metamethods, so that Lua raises no errors here.
  *
  * <p>Lua does not check indexes or free space: there are 20 free slots, and more after {@link #reserve}. Methods throw
- * once the script is aborted, which ends the loops that call them.
+ * once the script is aborted, which also ends any Java loop that calls them.
  */
 public final class LuaStack {
-    /** In the order of Lua's type codes. The only userdata is {@code cjson.null}, which is a light one. */
+    /**
+     * Lua's types, in the order of their type codes. {@code USERDATA} is Lua's light userdata; the only userdata that
+     * scripts can get is {@code cjson.null}, which is of that type.
+     */
     public enum Type {
         NIL,
         BOOLEAN,
@@ -74,7 +77,7 @@ public final class LuaStack {
 
     // ---- reading: these throw LuaError for another type
 
-    /** NIL above the top. */
+    /** The type of the value at an index; {@code NIL} for an index above the top of the stack. */
     public Type type(int index) {
         limits.check();
         return TYPES[Math.max(0, (int) LuaApi.lua_type.call(thread, index))];
@@ -100,7 +103,10 @@ public final class LuaStack {
         return type(index) == Type.NIL ? ifMissing : (int) number(index);
     }
 
-    /** A number is converted in place, so it must not be the key that {@link #next} gets. */
+    /**
+     * A view of the string at an index, without a copy. Lua converts a number to a string in place, so do not call this
+     * on a numeric key that will be passed to {@link #next}.
+     */
     NativeString view(int index) {
         limits.check();
         long length = scope.scratch(Long.BYTES);
@@ -171,7 +177,7 @@ public final class LuaStack {
         return 1;
     }
 
-    /** Also reserves the slots to fill the table. */
+    /** Pushes an empty table, and reserves the stack slots that are needed to fill it. */
     public int pushTable() {
         limits.checkMemory();
         reserve(8);
@@ -181,26 +187,26 @@ public final class LuaStack {
 
     // ---- tables: the table is on top, or right below the operands
 
-    /** Pushes a field, and returns its type. */
+    /** Pushes the field {@code name} of the table on top, and returns the field's type. */
     public Type get(String name) {
         push(name);
         LuaApi.lua_rawget.call(thread, -2);
         return type(-1);
     }
 
-    /** Pushes an element, and returns its type. */
+    /** Pushes the element at {@code position} (from 1) of the table on top, and returns the element's type. */
     public Type get(int position) {
         LuaApi.lua_rawgeti.call(thread, -1, position);
         return type(-1);
     }
 
-    /** Pops a value, and stores it as an element. */
+    /** Pops a value, and stores it at {@code position} (from 1) in the table below it. */
     public void set(int position) {
         limits.checkMemory();
         LuaApi.lua_rawseti.call(thread, -2, position);
     }
 
-    /** Pops a value and its key, and stores them. */
+    /** Pops a value and the key below it, and stores them in the table below the key. */
     public void set() {
         limits.checkMemory();
         var key = type(-2);
@@ -210,7 +216,7 @@ public final class LuaStack {
         LuaApi.lua_rawset.call(thread, -3);
     }
 
-    /** Replaces the top value by a table that has it as its only field. */
+    /** Replaces the top value by a new table whose only field, {@code name}, holds that value. */
     public int wrap(String name) {
         pushTable();
         moveTo(-2);
@@ -220,13 +226,20 @@ public final class LuaStack {
         return 1;
     }
 
-    /** Replaces a key, at first nil, by the next key and its value. At the end, only pops it and returns false. */
+    /**
+     * One step of iterating over a table, as {@code lua_next}: replaces the key on top by the table's next key and its
+     * value. Start with nil as the key. After the last entry, it only pops the key and returns false.
+     */
     public boolean next() {
         limits.check();
         return (int) LuaApi.lua_next.call(thread, -2) != 0;
     }
 
-    /** @param maxPosition the largest key; -1 unless all keys are positive integers */
+    /**
+     * The number of entries of a table, and whether it can be an array.
+     *
+     * @param maxPosition the largest key, or 0 for an empty table; -1 unless all keys are positive integers
+     */
     record Shape(int size, int maxPosition) {}
 
     Shape shape() {
@@ -241,11 +254,12 @@ public final class LuaStack {
     }
 
     /**
-     * Calls the function below its arguments, and replaces them all by the results or by the error.
+     * Calls the function below its arguments, in protected mode, and replaces the function and the arguments by the
+     * results or by the error.
      *
-     * @param results -1 for all
+     * @param results the number of results to keep; -1 for all
      * @param handler the index of the message handler; 0 for none
-     * @return whether it succeeded
+     * @return whether the call succeeded
      */
     boolean call(int arguments, int results, int handler) {
         limits.enterLua();

@@ -4,7 +4,10 @@ import java.util.Map;
 
 /** The {@code cmsgpack} library. The type bytes are those of the MessagePack specification. */
 final class MessagePackLibrary {
-    /** As in Redis, deeper tables are packed as nil, which ends cycles. */
+    /**
+     * Tables that are nested deeper are packed as nil, as in Redis. This also ends the recursion for a table that
+     * contains itself.
+     */
     private static final int MAX_PACK_DEPTH = 16;
 
     private static final int NIL = 0xc0;
@@ -41,7 +44,7 @@ final class MessagePackLibrary {
         return stack.push(out.toString());
     }
 
-    /** Pops a value. */
+    /** Pops the top value, and appends its encoding to {@code out}. */
     private static void pack(LuaStack stack, Buffer out, int depth) {
         switch (stack.type(-1)) {
             case BOOLEAN -> out.add(stack.isTrue(-1) ? 0xc3 : 0xc2);
@@ -74,7 +77,10 @@ final class MessagePackLibrary {
         }
     }
 
-    /** Uses the smallest size that fits. Each following type byte stands for twice the size. */
+    /**
+     * Appends a type byte and an integer, in the smallest size from {@code size} bytes on that fits. {@code type} is
+     * the type byte for {@code size}; in MessagePack, each following type byte stands for twice the size.
+     */
     private static void packInteger(long number, int type, int size, Buffer out) {
         if (size == Long.BYTES || (number < 0 ? ~number << 1 : number) >>> 8 * size == 0) {
             out.add(type).add(number, size, true);
@@ -110,7 +116,10 @@ final class MessagePackLibrary {
         }
     }
 
-    /** Returns the next offset, or -1 at the end, and the values. */
+    /**
+     * Unpacks at most {@code limit} values. The Lua results are the offset at which to continue (-1 at the end of the
+     * input), followed by the values.
+     */
     private static int unpackSome(LuaStack stack, int limit, int offset) {
         var reader = new MessagePackLibrary(stack, offset);
         int results = reader.unpack(limit) + stack.push(reader.at == reader.in.length() ? -1 : reader.at);

@@ -12,7 +12,7 @@ final class NativeScope {
     private long scratch;
     private int scratchBytes;
 
-    /** Returns a C function pointer. The function must not throw. */
+    /** Returns a C function pointer that calls {@code function}, which must not throw. */
     long callback(ToLongFunction<Closure.Buffer> function) {
         var handle = ClosureManager.getInstance()
                 .newClosure(call -> call.setLongReturn(function.applyAsLong(call)), LuaApi.INTEGERS);
@@ -20,7 +20,10 @@ final class NativeScope {
         return handle.getAddress();
     }
 
-    /** Returns memory that is valid until the next call. */
+    /**
+     * Returns the address of at least {@code bytes} of native memory, which is valid until the next call of this
+     * method.
+     */
     long scratch(int bytes) {
         if (bytes >= scratchBytes) {
             long larger = LuaApi.MEMORY.allocateMemory(bytes + 1024, false);

@@ -5,7 +5,7 @@ import java.util.Objects;
 
 /** A Lua string that is read in place. It is valid while the string is on the stack. */
 record NativeString(long address, int length, Limits limits) {
-    /** @param index up to and including the length, where Lua keeps a zero */
+    /** @param index from 0 up to and including the length, where Lua keeps a terminating zero */
     char at(int index) {
         return (char) (LuaApi.MEMORY.getByte(address + Objects.checkIndex(index, length + 1)) & 0xff);
     }

@@ -6,7 +6,7 @@ import java.util.Random;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.IntBinaryOperator;
 
-/** The {@code bit} library, and random numbers whose seed does not outlast a script. */
+/** The {@code bit} library and {@code math.random}. The random generator gets a new seed before each script. */
 final class NumberLibrary {
     /** The multiplier of rand48, with which {@link Random#setSeed} scrambles its argument. */
     private static final long MULTIPLIER = 0x5DEECE66DL;

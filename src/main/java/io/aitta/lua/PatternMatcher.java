@@ -12,17 +12,19 @@ final class PatternMatcher {
     private static final int MAX_DEPTH = 200;
     private static final int MAX_CAPTURES = 32;
 
-    // In place of the end of a capture.
+    // Special values in ends[]: OPEN for a capture that is not closed yet, POSITION for a position capture "()".
     private static final int OPEN = -1;
     private static final int POSITION = -2;
 
     private final LuaStack stack;
     private final NativeString text;
 
-    /** As in Lua 5.1, it ends at its first zero. */
+    /** As in Lua 5.1, the pattern ends at its first zero byte. */
     private final NativeString pattern;
 
-    /** Capture 0 is the whole match. */
+    /**
+     * The start offset of each capture in the text; {@link #ends} has the end offsets. Capture 0 is the whole match.
+     */
     private final int[] starts = new int[MAX_CAPTURES + 1];
 
     private final int[] ends = new int[MAX_CAPTURES + 1];
@@ -39,7 +41,7 @@ final class PatternMatcher {
         return pattern.at(0) == '^';
     }
 
-    /** Returns the end of the match that starts here, or {@link #NO_MATCH}. */
+    /** Returns the end offset of the match that begins at {@code start}, or {@link #NO_MATCH}. */
     int matchAt(int start) {
         captures = 0;
         starts[0] = start;
@@ -74,7 +76,10 @@ final class PatternMatcher {
         return ends[i] == POSITION ? Integer.toString(starts[i] + 1) : text.substring(starts[i], ends[i]);
     }
 
-    /** Matches the pattern from {@code item} on against the text from {@code at} on. */
+    /**
+     * Matches the pattern from offset {@code item} on against the text from offset {@code at} on. Returns the end
+     * offset of the match in the text, or {@link #NO_MATCH}.
+     */
     private int match(int at, int item, int depth) {
         if (depth > MAX_DEPTH) {
             throw new LuaError("pattern too complex");
@@ -190,7 +195,7 @@ final class PatternMatcher {
         return !isInSet(at == 0 ? 0 : text.at(at - 1), item, end) && isInSet(text.at(at), item, end) ? at : NO_MATCH;
     }
 
-    /** The end of an item that matches one character. */
+    /** The pattern offset after the character class at {@code item}, such as {@code a}, {@code %d} or {@code [a-z]}. */
     private int classEnd(int item) {
         if (pattern.at(item) == '%' && pattern.at(item + 1) == 0) {
             throw new LuaError("malformed pattern (ends with '%')");

@@ -11,13 +11,16 @@ import java.util.function.Supplier;
  * what they can reach, and {@link Limits} what they can use. Not thread-safe.
  */
 public final class Sandbox implements AutoCloseable {
-    /** A state that holds more is not reused. This bounds the compiled scripts too. */
+    /**
+     * A Lua state that holds this much memory after a script is not reused. This also bounds its cache of compiled
+     * scripts.
+     */
     private static final long MAX_IDLE_BYTES = 4 << 20;
 
     /** How deeply Lua and Java may call each other. Each level takes a few KiB of the thread's stack. */
     private static final int MAX_NESTING = 64;
 
-    // The results of sandbox.lua, which stay at the bottom of the stack.
+    // The stack indexes of the values that sandbox.lua returns, which stay at the bottom of the stack.
     private static final int GLOBALS = 1;
     private static final int COMPILED = 2;
     private static final int LOADSTRING = 3;
@@ -34,9 +37,10 @@ public final class Sandbox implements AutoCloseable {
     private boolean hasCoroutines;
     private long elapsedNanos;
 
-    /** @param extensions by names such as {@code redis.call} */
+    /** @param extensions further functions that scripts can call, by their Lua names, such as {@code redis.call} */
     public Sandbox(Map<String, LuaFunction> extensions) {
-        // Fails with a better message than LuaApi's initializer, and can be retried.
+        // Load the library explicitly: this fails with a better message than LuaApi's static initializer, and can be
+        // retried.
         LuaLibrary.get();
         long state = LuaApi.luaL_newstate.call(0);
         limits = new Limits(state, scope);
@@ -94,7 +98,7 @@ public final class Sandbox implements AutoCloseable {
     }
 
     /**
-     * Does the work for one script, within the limits.
+     * Runs one script within the limits. The caller's {@code work} loads and calls the script, and reads its result.
      *
      * @throws RuntimeException {@link Limits.Exceeded}, or whatever else has aborted the script
      */
@@ -124,12 +128,15 @@ public final class Sandbox implements AutoCloseable {
         }
     }
 
-    /** Scales the memory limits of the next scripts to the size of a request, in bytes. */
+    /** Scales the memory limits of the following scripts to the maximum size of a request, in bytes. */
     public void allowRequestsOf(int bytes) {
         limits.allowRequestsOf(bytes);
     }
 
-    /** If false, the next scripts are aborted when they have grown by 1 MiB, so that they cannot abort other scripts. */
+    /**
+     * Sets whether the following scripts may claim {@link SharedMemory}. If not, they are aborted when they have grown
+     * by 1 MiB, so that their memory use cannot abort other scripts.
+     */
     public void allowSharedMemory(boolean isAllowed) {
         limits.allowSharedMemory(isAllowed);
     }
@@ -156,7 +163,8 @@ public final class Sandbox implements AutoCloseable {
     /**
      * Pushes a script as a function. If it does not compile, pushes the message and returns false.
      *
-     * @param id identifies the source, which is needed only the first time
+     * @param id identifies the script in the cache of compiled scripts. The source is requested only if the script is
+     *     not cached
      */
     public boolean load(String id, Supplier<byte[]> source) {
         main.pushCopy(COMPILED);
@@ -173,7 +181,10 @@ public final class Sandbox implements AutoCloseable {
         return true;
     }
 
-    /** Replaces the function on top by its result or by its error, and returns whether it succeeded. */
+    /**
+     * Calls the function on top of the stack and replaces it by its result or by its error. Returns whether the call
+     * succeeded.
+     */
     public boolean call() {
         errorLine = 1;
         return main.call(0, 1, MESSAGE_HANDLER);
@@ -184,7 +195,10 @@ public final class Sandbox implements AutoCloseable {
         return errorLine;
     }
 
-    /** Whether another script may run. Coroutines are rare, and are freed only with their state. */
+    /**
+     * Whether another script may run in this state. A state that has had coroutines is not reused: they are rare, and
+     * are freed only together with their state.
+     */
     public boolean isReusable() {
         return !limits.isAborted() && !hasCoroutines && limits.usedBytes() < MAX_IDLE_BYTES;
     }

@@ -5,14 +5,16 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Bounds the memory of all large scripts in this process, however many threads run them. Beyond the capacity, the
- * largest is aborted. It frees its memory only when its current instruction ends, so the others may overdraw the capacity
- * meanwhile, up to twice its size. Thread-safe.
+ * Bounds the memory of all large scripts in this process, however many threads run them. When their total exceeds the
+ * capacity, the largest script is aborted. That script frees its memory only when its current instruction ends, so
+ * meanwhile the total may exceed the capacity, up to twice the capacity. Thread-safe.
  */
 final class SharedMemory {
     private final Map<Limits, Long> claims = new HashMap<>();
 
-    /** Sets what a script may hold in total. This can abort it, or others. */
+    /**
+     * Sets the total bytes that a script may hold. If the capacity is exceeded, this aborts the script or larger ones.
+     */
     synchronized void claim(Limits script, long bytes, long capacity) {
         var running = new HashMap<>(claims);
         running.put(script, bytes);
@@ -31,7 +33,7 @@ final class SharedMemory {
         }
     }
 
-    /** Once this returns, the script is not aborted from here. */
+    /** Removes a script's claim. Once this method returns, no other script's claim can abort that script. */
     synchronized void release(Limits script) {
         claims.remove(script);
     }

@@ -7,12 +7,15 @@ import java.nio.ByteOrder;
 final class SourceLoader {
     private static final int MAX_SOURCE_BYTES = 1 << 20;
 
-    /** Parsing can take quadratic time, so the source is fed in chunks, until the script is aborted. */
+    /**
+     * Parsing can take quadratic time, so the source is fed to the parser in chunks of this size. Feeding stops if the
+     * script is aborted.
+     */
     private static final int CHUNK_BYTES = 512;
 
     /**
-     * Lua 5.1 does not reserve stack slots for the missing arguments of a vararg function (CVE-2014-5461). This many fit
-     * into its spare slots.
+     * Lua 5.1 does not reserve stack slots for the missing arguments of a vararg function (CVE-2014-5461). This many
+     * parameters fit into the stack's spare slots, so functions with more are rejected.
      */
     private static final int MAX_PARAMETERS_BEFORE_VARARGS = 3;
 
@@ -34,7 +37,10 @@ final class SourceLoader {
         });
     }
 
-    /** Takes the source and its name. Returns the function, or nil and a message. */
+    /**
+     * A {@link LuaFunction} whose arguments are the source and its name. Its results are the compiled function, or nil
+     * and an error message.
+     */
     int compile(LuaStack stack) {
         source = stack.view(1);
         position = 0;
@@ -43,7 +49,7 @@ final class SourceLoader {
                     + stack.push("only source code of at most " + MAX_SOURCE_BYTES + " bytes can be loaded");
         }
         long name = stack.view(2).address();
-        // The collector may free strings that the parser still uses (CVE-2025-49844).
+        // Stop the garbage collector, which could free strings that the parser still uses (CVE-2025-49844).
         LuaApi.lua_gc.call(stack.thread, GC_STOP);
         stack.limits.enterLua();
         int status = (int) LuaApi.lua_load.call(stack.thread, reader, 0, name);
@@ -52,7 +58,10 @@ final class SourceLoader {
         return status == 0 ? 1 : stack.pushNil() + stack.pushCopy(-2);
     }
 
-    /** Takes the bytecode of a function. Returns a message if it is not safe to run. */
+    /**
+     * A {@link LuaFunction} whose argument is the bytecode of a function. Its result is an error message if the
+     * function is not safe to run, and otherwise it has no result.
+     */
     static int verify(LuaStack stack) {
         var bytecode =
                 ByteBuffer.wrap(stack.bytes(1)).order(ByteOrder.nativeOrder()).position(BYTECODE_HEADER_BYTES);

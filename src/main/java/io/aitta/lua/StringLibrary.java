@@ -37,7 +37,10 @@ final class StringLibrary {
         return pattern.at(i) != 0;
     }
 
-    /** The replacement is a string: {@code sandbox.lua} handles the others, so that no buffer waits for Lua code. */
+    /**
+     * Implements {@code string.gsub} with a string as the replacement. {@code sandbox.lua} handles tables and functions
+     * as replacements, so that no Java {@link Buffer} stays allocated while Lua code runs.
+     */
     private static int substitute(LuaStack stack) {
         var matcher = new PatternMatcher(stack);
         var text = stack.view(1);

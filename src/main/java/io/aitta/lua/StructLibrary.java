@@ -2,7 +2,7 @@ package io.aitta.lua;
 
 import java.util.Map;
 
-/** The {@code struct} library, as on a little-endian 64-bit machine. An instance walks through one format. */
+/** The {@code struct} library, as on a little-endian 64-bit machine. An instance interprets one format string. */
 final class StructLibrary {
     private final LuaStack stack;
     private final NativeString format;
@@ -10,7 +10,7 @@ final class StructLibrary {
     private boolean isBigEndian;
     private int alignment = 1;
 
-    // The current item. Its size is 0 if that depends on the data.
+    // The option character and the size in bytes of the current format item. The size is 0 if it depends on the data.
     private char option;
     private int size;
 
@@ -143,7 +143,7 @@ final class StructLibrary {
         };
     }
 
-    /** Reads the number after an option. */
+    /** Reads the number after an option in the format, such as the 4 in {@code i4}. */
     private int count(int ifMissing, int min, int max) {
         long count = Character.isDigit(format.at(at)) ? 0 : ifMissing;
         while (count <= max && Character.isDigit(format.at(at))) {

@@ -37,7 +37,7 @@ public interface HttpGuard {
     /**
      * The authorization decision for a request.
      *
-     * @param who the caller's name for the audit log, or {@link #NOBODY_KNOWS} if the caller was not identified
+     * @param who the caller's name for the audit log, or {@link #UNKNOWN_CALLER} if the caller was not identified
      * @param rejection UNAUTHENTICATED if a token might help, PERMISSION_DENIED if not; empty if the request is allowed
      */
     record Verdict(String who, Optional<ApiException> rejection) {
@@ -50,7 +50,7 @@ public interface HttpGuard {
         }
     }
 
-    String NOBODY_KNOWS = "-";
+    String UNKNOWN_CALLER = "-";
 
     /**
      * Authorizes a request.

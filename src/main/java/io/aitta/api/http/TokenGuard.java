@@ -59,9 +59,9 @@ public final class TokenGuard implements HttpGuard {
                         && loopbackGuard.filter(guard ->
                                         guard.judge(request, wanted).rejection().isEmpty())
                                 .isPresent()) {
-            return Verdict.admitted(NOBODY_KNOWS);
+            return Verdict.admitted(UNKNOWN_CALLER);
         }
-        String who = NOBODY_KNOWS;
+        String who = UNKNOWN_CALLER;
         try {
             Principal caller = access.caller(authorization(request));
             who = caller.name();

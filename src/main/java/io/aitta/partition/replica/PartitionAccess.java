@@ -253,9 +253,9 @@ public interface PartitionAccess {
      * transfers and splits. They are sent again until their deadline if necessary.
      *
      * @param deadlineNanos on the clock of {@link System#nanoTime()}. The responses come shortly after the deadline at
-     *     the latest, unless {@code isPatient} is set and the writes share a batch with
+     *     the latest, unless {@code retriesDuringOutage} is set and the writes share a batch with
      *     {@linkplain Write#hasScript a script}
-     * @param isPatient whether the writes keep waiting and being retried while this node reaches no majority, instead
+     * @param retriesDuringOutage whether the writes keep waiting and being retried while this node reaches no majority, instead
      *     of failing at once. It is for a caller that has no other writes to these partitions in progress, and no other
      *     node to try. The call then counts as a connection of its own, and its writes take turns with the writes of
      *     later calls. After each turn, the timeout starts again for the remaining writes
@@ -266,7 +266,7 @@ public interface PartitionAccess {
             List<Write> writes,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean isPatient,
+            boolean retriesDuringOutage,
             Consumer<Response> observer);
 
     /**

@@ -93,11 +93,11 @@ final class Lanes {
             List<Write> writes,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean isPatient,
+            boolean retriesDuringOutage,
             Consumer<Response> observer) {
         if (!writes.isEmpty()) {
             boolean isFast = acknowledgement == Acknowledgement.FAST;
-            var call = new QueuedWrite.Call(isFast, isPatient, deadlineNanos - clock.nanos(), observer);
+            var call = new QueuedWrite.Call(isFast, retriesDuringOutage, deadlineNanos - clock.nanos(), observer);
             var table = tableOf(writes.get(0));
             table.change(() -> {
                 for (int i = 0; i < writes.size(); i++) {

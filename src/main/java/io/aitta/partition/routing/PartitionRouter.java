@@ -180,9 +180,9 @@ public final class PartitionRouter implements PartitionAccess {
             List<Write> writes,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean isPatient,
+            boolean retriesDuringOutage,
             Consumer<Response> observer) {
-        lanes.write(writes, acknowledgement, deadlineNanos, isPatient, observer);
+        lanes.write(writes, acknowledgement, deadlineNanos, retriesDuringOutage, observer);
     }
 
     @Override

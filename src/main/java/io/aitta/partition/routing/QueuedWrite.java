@@ -33,7 +33,7 @@ class QueuedWrite {
          * <p>Such a call also yields to later calls after each log entry that it fills, gets more time behind a script,
          * and counts as a connection of its own.
          */
-        final boolean isPatient;
+        final boolean retriesDuringOutage;
 
         final Consumer<Response> observer;
 
@@ -45,9 +45,9 @@ class QueuedWrite {
         /** Whether the call has filled a log entry, and its remaining writes have yielded to those of other calls. */
         boolean hasFilledEntry;
 
-        Call(boolean isFast, boolean isPatient, long timeoutNanos, Consumer<Response> observer) {
+        Call(boolean isFast, boolean retriesDuringOutage, long timeoutNanos, Consumer<Response> observer) {
             this.isFast = isFast;
-            this.isPatient = isPatient;
+            this.retriesDuringOutage = retriesDuringOutage;
             this.timeoutNanos = timeoutNanos;
             this.observer = observer;
         }
@@ -85,7 +85,7 @@ class QueuedWrite {
      * with the same number wait behind it.
      */
     final int connection() {
-        return (call.isPatient ? call.number : write.connection()) & Integer.MAX_VALUE;
+        return (call.retriesDuringOutage ? call.number : write.connection()) & Integer.MAX_VALUE;
     }
 
     /** Whether the primary may defer this write instead of waiting for the disk. */

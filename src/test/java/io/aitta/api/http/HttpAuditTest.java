@@ -158,7 +158,7 @@ class HttpAuditTest {
     void rejections_are_bounded() throws Exception {
         try (var server = new OpenHttpServer(
                 (request, wanted) -> HttpGuard.Verdict.rejected(
-                        HttpGuard.NOBODY_KNOWS, ApiException.of(ErrorReason.NO_TOKEN, "a token is wanted")),
+                        HttpGuard.UNKNOWN_CALLER, ApiException.of(ErrorReason.NO_TOKEN, "a token is wanted")),
                 routes())) {
             long begun = System.nanoTime();
             for (int i = 0; i < 300; i++) {

@@ -257,7 +257,7 @@ class ExpirySweeperTest {
                 List<PartitionAccess.Write> all,
                 Acknowledgement acknowledgement,
                 long deadlineNanos,
-                boolean isPatient,
+                boolean retriesDuringOutage,
                 Consumer<Response> observer) {
             var partition = all.get(0).partition();
             asked.add(partition);

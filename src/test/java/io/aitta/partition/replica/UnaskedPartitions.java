@@ -28,7 +28,7 @@ public abstract class UnaskedPartitions implements PartitionAccess {
             List<PartitionAccess.Write> all,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean isPatient,
+            boolean retriesDuringOutage,
             Consumer<Response> observer) {
         throw unexpected("writes");
     }

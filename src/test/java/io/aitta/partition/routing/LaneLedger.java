@@ -62,17 +62,17 @@ final class LaneLedger {
 
     static final class Call {
         final String node;
-        final boolean isPatient;
+        final boolean retriesDuringOutage;
         final long timeoutNanos;
         long deadlineNanos;
         int connection;
 
-        /** The deadline of a call with {@link #isPatient} after its last turn. */
+        /** The deadline of a call with {@link #retriesDuringOutage} after its last turn. */
         long renewedNanos;
 
-        Call(String node, boolean isPatient, long nowNanos, long deadlineNanos) {
+        Call(String node, boolean retriesDuringOutage, long nowNanos, long deadlineNanos) {
             this.node = node;
-            this.isPatient = isPatient;
+            this.retriesDuringOutage = retriesDuringOutage;
             this.timeoutNanos = deadlineNanos - nowNanos;
             this.deadlineNanos = deadlineNanos;
         }
@@ -199,11 +199,11 @@ final class LaneLedger {
             if (item.kind != Kind.WAIT && slots.contains(tag.slot())) {
                 // Without deferrals, a node has one connection, and no kind of call overtakes the node's earlier
                 // writes.
-                int connection = item.call.isPatient && world.hasSlowDisks ? -1 : item.call.connection;
+                int connection = item.call.retriesDuringOutage && world.hasSlowDisks ? -1 : item.call.connection;
                 var ofNode = newest.merge(List.of(item.call.node, connection, tag), item, LaneLedger::newer);
                 var ofCall = newest.merge(List.of(item.call, tag), item, LaneLedger::newer);
                 // A call that retries during an outage also takes turns with later calls.
-                var first = item.call.isPatient ? ofCall : ofNode;
+                var first = item.call.retriesDuringOutage ? ofCall : ofNode;
                 world.check(first == item, () -> first + " overtook " + item);
             }
         }
@@ -284,7 +284,7 @@ final class LaneLedger {
                         || world.time.nanos()
                                 <= Math.max(item.call.deadlineNanos, item.call.renewedNanos) + LATENESS_NANOS,
                 () -> item + " got its response late");
-        if (item.call.isPatient && (reply instanceof WriteReply.Done || reply instanceof WriteReply.Ordered)) {
+        if (item.call.retriesDuringOutage && (reply instanceof WriteReply.Done || reply instanceof WriteReply.Ordered)) {
             item.call.renewedNanos = world.time.nanos() + item.call.timeoutNanos;
         }
         boolean beganInQuiet = item.call.deadlineNanos > world.recoveredNanos();

@@ -129,7 +129,7 @@ final class LaneNode implements Placements {
                 items.stream().map(item -> writeOf(item).from(call.connection)).toList(),
                 acknowledgement,
                 call.deadlineNanos,
-                call.isPatient,
+                call.retriesDuringOutage,
                 response ->
                         world.ledger.responded(items.get(response.position()), response.weight(), response.reply()));
     }

@@ -282,6 +282,14 @@ public final class RegionRules {
                     ErrorReason.NODE_NOT_UP,
                     "no node of region '" + region + "' can be reached, only " + Validation.names(survivors)
                             + "; send the request to a node of that region (--endpoints)");
+            // A new cluster has one voter of _meta. While that node restarts, a repeated command would leave it out.
+            Validation.rejectIf(
+                    !topology.formerClusterIds().isEmpty()
+                            && voters.size() == 1
+                            && Zones.covers(region, topology.zoneOf(voters.get(0))),
+                    ErrorReason.NODE_NOT_UP,
+                    "region '" + region + "' has taken over already, and waits for node " + voters.get(0)
+                            + ". Let that node start. If its disk is lost, start another node with --force-new-cluster");
         });
     }
 

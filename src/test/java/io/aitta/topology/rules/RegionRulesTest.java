@@ -169,6 +169,17 @@ class RegionRulesTest {
     }
 
     @Test
+    void aRepeatedFailoverDoesNotLeaveOutASurvivorThatIsStillRestarting() {
+        var ends = Map.of(t(0), end(0, 1, 90));
+        Topology successor = failOver(withLearners(), ends, ends).topology();
+
+        assertThat(RegionRules.obstacleToFailover(successor, "west", Set.of(W2), Set.of(W2))
+                        .map(Rejection::message))
+                .hasValueSatisfying(
+                        message -> assertThat(message).contains("has taken over already, and waits for node w1"));
+    }
+
+    @Test
     void aFailoverContinuesFromTheMostCompleteLogAndPromotesTheOtherLearner() {
         Topology last = withLearners();
         var forced = failOver(last, Map.of(t(0), end(0, 1, 90)), Map.of(t(0), end(0, 2, 80)));

@@ -300,7 +300,10 @@ final class Node implements AutoCloseable {
         var services = startReplicas(sections, storage, context, disk, retentionBudget, routing, security);
         measureHeap(sections.replica(), storage, cluster.peers(), routing.pubSub(), services.admission());
         var failover = new RegionFailover(
-                view::current, routing.calls(), cluster.addresses().forgotten());
+                view::current,
+                routing.calls(),
+                node -> monitor.linkedProcess(node).isPresent(),
+                cluster.addresses().forgotten());
         var servers = openPorts(security, routing, services, failover);
         ports = new Ports(
                 servers.grpc().address().getPort(),
@@ -677,6 +680,7 @@ final class Node implements AutoCloseable {
                 view::current,
                 file,
                 new RunningReplicas(replicas, storage.store()),
+                () -> Cluster.get(system).selfMember().status() == MemberStatus.up(),
                 () -> afterFailoverPause(this::restartForFailover));
         spawn(agent.behavior(), FailoverAgent.NAME);
         return agent;

@@ -9,6 +9,7 @@ import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -47,7 +48,7 @@ public final class FailoverAgent {
 
     /**
      * @param replicas in the order of their ids; if there are {@link #PAGE}, more may follow
-     * @param isStarting whether the node is still replaying binlogs; it then reports no replicas
+     * @param isStarting whether the node is still joining or replaying binlogs; it then reports no replicas
      * @param topology the encoded topology of the node, if it is newer than the requester's; otherwise empty
      * @param successorId see {@link Adopted}
      */
@@ -68,11 +69,13 @@ public final class FailoverAgent {
     private final Supplier<Topology> topology;
     private final ClusterFile file;
     private final RunningReplicas replicas;
+    private final BooleanSupplier hasJoined;
     private final Runnable restart;
     private volatile String successorId = "";
 
     /**
      * @param incarnation the id of this node's data directory
+     * @param hasJoined whether the node is a full member. Until then, it does not know which other nodes are running
      * @param restart restarts the node, but leaves it time to send its responses; must not block
      */
     public FailoverAgent(
@@ -81,12 +84,14 @@ public final class FailoverAgent {
             Supplier<Topology> topology,
             ClusterFile file,
             RunningReplicas replicas,
+            BooleanSupplier hasJoined,
             Runnable restart) {
         this.self = self;
         this.incarnation = incarnation;
         this.topology = topology;
         this.file = file;
         this.replicas = replicas;
+        this.hasJoined = hasJoined;
         this.restart = restart;
     }
 
@@ -103,7 +108,7 @@ public final class FailoverAgent {
     }
 
     private void report(GetHoldings get) {
-        if (replicas.areStarting() || !successorId.isEmpty()) {
+        if (!hasJoined.getAsBoolean() || replicas.areStarting() || !successorId.isEmpty()) {
             get.replyTo().tell(new Holdings(successorId.isEmpty(), List.of(), ByteString.EMPTY, successorId));
             return;
         }

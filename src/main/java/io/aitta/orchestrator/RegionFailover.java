@@ -55,9 +55,11 @@ import org.slf4j.LoggerFactory;
  * ({@link ClusterJoiner}). From the restart on, everything proceeds as after {@code --force-new-cluster}: the
  * orchestrator recovers the partitions, and the new cluster id fences the lost nodes.
  *
+ * @param isLinked whether the replication connections to a node work, even if the node is not a member of the cluster
  * @param forgotten addresses that must not be contacted; see {@link RememberedAddresses#forgotten}
  */
-public record RegionFailover(Supplier<Topology> topology, NodeRpcClient calls, Set<String> forgotten) {
+public record RegionFailover(
+        Supplier<Topology> topology, NodeRpcClient calls, Predicate<NodeId> isLinked, Set<String> forgotten) {
     private static final Logger LOG = LoggerFactory.getLogger(RegionFailover.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
@@ -83,8 +85,11 @@ public record RegionFailover(Supplier<Topology> topology, NodeRpcClient calls, S
         if (early.isPresent()) {
             return CompletableFuture.completedFuture(early.get());
         }
-        return fromAll(survivors, node -> holdingsOf(node, known.epoch().value(), List.of()))
-                .thenCompose(holdings -> decide(request, known, survivors, holdings));
+        // A running node that waits to join cannot report, so it prevents the failover instead of being left out.
+        Set<NodeId> running =
+                nodes(known, node -> survivors.contains(node.id()) || isLinked.test(node.id()) && !node.hasLostDisk());
+        return fromAll(running, node -> holdingsOf(node, known.epoch().value(), List.of()))
+                .thenCompose(holdings -> decide(request, known, running, holdings));
     }
 
     /**
@@ -180,9 +185,9 @@ public record RegionFailover(Supplier<Topology> topology, NodeRpcClient calls, S
                 .findFirst()
                 .map(node -> rejected(
                         ErrorReason.NODE_NOT_UP,
-                        "node " + node
-                                + " is running, but has not reported its replicas; it may be replaying its binlogs."
-                                + " Try again, or stop it to continue without its data"));
+                        "node " + node + " is running, but has not reported its replicas; its /ready says why. Try"
+                                + " again, or stop it to continue without its data. If it cannot join the others, stop"
+                                + " all surviving nodes, and then start them together"));
     }
 
     private ForcedTopology.Survivors survivors(Topology last, Set<NodeId> survivors, Map<NodeId, Holdings> holdings) {

@@ -68,6 +68,9 @@ public final class LocalReplicas {
     /** See {@link #queuedReplays()}. Maintained by {@link ReplicaHost}. */
     volatile int queuedReplays;
 
+    /** Whether a replica that may start does not run yet. Cluster Sharding starts none before the node has joined. */
+    volatile boolean awaitsStarts;
+
     private final WritePacer pacer = new WritePacer();
     private final Corruption corruption = new Corruption();
 

@@ -187,12 +187,14 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                         .isPresent())
                 .forEach(primary -> primary.log.tell(ReplicaLog.SplitIfDue.INSTANCE));
         boolean missing = false;
+        boolean awaitsStarts = false;
         queued.clear();
         for (var id : replicaContext.placements().heldBy(replicaContext.self())) {
             unsure.remove(id);
             if (replicaContext.replicas().get(id) == null
                     && !replicaContext.replicas().leaving().contains(id)) {
                 missing = true;
+                awaitsStarts |= AbsentReplica.mayBegin(id, replicaContext);
                 // The first WAKE may have been lost, or have come before the replica was allowed to start.
                 if (starting.contains(id)) {
                     wake(id);
@@ -201,6 +203,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 }
             }
         }
+        replicaContext.replicas().awaitsStarts = awaitsStarts;
         startQueued();
         for (var id : present()) {
             if (mustBeRemoved(id) && replicaContext.replicas().leaving().add(id)) {

@@ -24,7 +24,7 @@ import java.util.concurrent.CompletionStage;
 public record RunningReplicas(LocalReplicas replicas, Store store) {
     /** Whether a replica has yet to replay its binlog, so that {@link #ends} would miss entries. */
     public boolean areStarting() {
-        return replicas.queuedReplays() > 0 || replicas.all().stream().anyMatch(LocalReplica::isStarting);
+        return replicas.awaitsStarts || replicas.all().stream().anyMatch(LocalReplica::isStarting);
     }
 
     /**

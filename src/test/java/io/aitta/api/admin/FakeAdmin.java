@@ -63,8 +63,11 @@ public final class FakeAdmin {
                         epoch -> CompletableFuture.completedFuture(new HistoryReply.Found<>(Topology.EMPTY)),
                         (after, to) -> CompletableFuture.completedFuture(new HistoryReply.Found<>(List.of())),
                         () -> CompletableFuture.completedFuture(OrchestratorReply.Status.UNKNOWN),
-                        new RegionFailover(view::current, new NodeRpcClient(new NodeId("n001"), nodes, null), Set.of())
-                                ::run);
+                        new RegionFailover(
+                                view::current,
+                                new NodeRpcClient(new NodeId("n001"), nodes, null),
+                                nodes::isConnected,
+                                Set.of())::run);
     }
 
     /** Makes the target the primary at once, as if the transfer had succeeded. */

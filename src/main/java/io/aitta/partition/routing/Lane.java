@@ -126,6 +126,11 @@ final class Lane {
         boolean isFast() {
             return writes.get(0).call.isFast;
         }
+
+        /** Whether it has no outcomes yet, and somebody still waits for them. Otherwise it is not sent again. */
+        boolean needsOutcomes() {
+            return outcomes == null && writes.stream().anyMatch(QueuedWrite::isNeeded);
+        }
     }
 
     final PartitionId partition;
@@ -214,7 +219,7 @@ final class Lane {
         }
         if (!batches.isEmpty() && !batches.get(0).isInFlight) {
             batches.stream()
-                    .filter(batch -> !batch.isInFlight && batch.outcomes == null)
+                    .filter(batch -> !batch.isInFlight && batch.needsOutcomes())
                     .forEach(this::attempt);
         }
         var next = batches.isEmpty() || !queue.isEmpty() && mayPipeline() ? nextBatch() : null;
@@ -393,7 +398,7 @@ final class Lane {
     private void advance() {
         while (!batches.isEmpty() && !batches.get(0).isInFlight) {
             var first = batches.get(0);
-            if (first.outcomes == null && first.writes.stream().anyMatch(QueuedWrite::isNeeded)) {
+            if (first.needsOutcomes()) {
                 return;
             }
             batches.remove(0);

@@ -212,6 +212,8 @@ final class LaneNode implements Placements {
             }
         };
         long left = attempt.deadlineNanos() - world.time.nanos();
+        // Such a deadline would wrap around, and the router might then never time the attempt out.
+        world.check(left > Long.MIN_VALUE / 2, () -> "#" + number + " has no valid deadline");
         if (left <= 0) {
             settle.accept(List.of(new Rejection(ErrorReason.DEADLINE_EXCEEDED, "late")));
         } else if (!world.isQuiet && world.time.nanos() < cutUntilNanos) {

@@ -13,7 +13,10 @@ public enum Feature {
     BASE(1),
     /** A lane tags its operations, so that the primary can defer those that would wait for the disk. */
     DEFERRED_WRITES(2),
-    /** A lane has several batches in flight, and the primary evaluates each only if it has completed the previous one. */
+    /**
+     * A lane has several batches in flight, and the primary evaluates each only if it has completed the previous one. A secondary
+     * may acknowledge several messages with one response.
+     */
     CONDITIONAL_BATCHES(2),
 
     /** Redis's WATCH notices a key that was created and removed again, and writes that leave a key as it was. */

@@ -41,12 +41,25 @@ public final class Pipelining {
     }
 
     /** Reports that a batch was committed. */
-    public synchronized void completed(long sentAtNanos, long nowNanos) {
+    public void completed(long sentAtNanos, long nowNanos) {
+        completed(sentAtNanos, sentAtNanos, nowNanos);
+    }
+
+    /**
+     * Reports that a batch was committed, which the sender has also written to its own disk. A round trip that was hardly longer
+     * than that write counts against overlapping: a primary takes no acknowledgement while it writes the next batch, so
+     * overlapping would only delay each commit by another fsync.
+     *
+     * @param writtenAtNanos when the batch was durable at the sender
+     */
+    public synchronized void completed(long sentAtNanos, long writtenAtNanos, long nowNanos) {
         lastRoundTripNanos = nowNanos - sentAtNanos;
         if (lastRoundTripNanos < SLOW_NANOS) {
             slowRoundTrips = 0;
             hadFastRoundTrip = true;
             lastFastAtNanos = nowNanos;
+        } else if (nowNanos - writtenAtNanos < SLOW_NANOS) {
+            slowRoundTrips = Math.max(0, slowRoundTrips - 1);
         } else if (slowRoundTrips < MIN_SLOW_ROUND_TRIPS) {
             slowRoundTrips++;
         }

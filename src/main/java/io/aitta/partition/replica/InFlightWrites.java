@@ -132,7 +132,7 @@ final class InFlightWrites {
         if (batch != null && batch.term().equals(term)) {
             batches.remove(index);
             if (!batch.writes().isEmpty()) {
-                pipelining.completed(batch.proposedNanos(), applyingNanos);
+                pipelining.completed(batch.proposedNanos(), batch.acceptedNanos(), applyingNanos);
             }
             var stages = stages(batch);
             batch.writes().forEach(write -> write.respond(index.value(), stages));

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.Feature;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -24,6 +25,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
+import io.aitta.raft.PeerMessage;
 import io.aitta.raft.Status;
 import io.aitta.storage.journal.History;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -134,6 +136,8 @@ public final class LocalReplica {
     /** Decides whether it is worth proposing a batch that is not full before the earlier ones are committed. */
     final Pipelining pipelining = new Pipelining();
 
+    private final AppendCoalescer appends = new AppendCoalescer();
+
     /** Whether requests wait in the {@link Replica} actor, so that {@link ReplicaLog} must wake it after each step. */
     volatile boolean requestsWait;
     /**
@@ -227,6 +231,18 @@ public final class LocalReplica {
     /** Sends an input to Raft. The input is dropped if the {@link ReplicaLog} actor has stopped. */
     void decide(Input input) {
         log.tell(new ReplicaLog.Decide(input));
+    }
+
+    /** Sends another replica's message to Raft. It is dropped if the binlog is not open. */
+    void receive(NodeId from, PeerMessage message) {
+        // A primary of release 0.1.0 counts the responses, so it needs one for each message.
+        if (message instanceof PeerMessage.Append append
+                && !append.entries().isEmpty()
+                && node.isEnabled(Feature.CONDITIONAL_BATCHES)) {
+            appends.add(from, append).ifPresent(group -> log.tell(new ReplicaLog.ReceiveEntries(group)));
+        } else {
+            decide(new Input.Receive(from, message));
+        }
     }
 
     /** @return the report on the group; empty unless this replica is the primary. The future may never complete */

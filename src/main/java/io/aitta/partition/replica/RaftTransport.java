@@ -8,7 +8,6 @@ import io.aitta.health.HealthMonitor;
 import io.aitta.partition.transport.MessageBatch;
 import io.aitta.partition.transport.MessageBatch.Envelope;
 import io.aitta.partition.transport.PeerConnections;
-import io.aitta.raft.Input;
 import io.aitta.raft.PeerMessage;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.ArrayList;
@@ -128,7 +127,7 @@ public final class RaftTransport {
             for (var envelope : batch.envelopes()) {
                 var replica = replicas.get(envelope.partition());
                 if (replica != null) {
-                    replica.decide(new Input.Receive(batch.from(), envelope.message()));
+                    replica.receive(batch.from(), envelope.message());
                 }
             }
         });

@@ -71,6 +71,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** An input that only {@link RaftNode} handles. */
     record Decide(Input input) implements Command {}
 
+    /** Entries from the primary. More may join them until the log takes them. */
+    record ReceiveEntries(AppendCoalescer.Group messages) implements Command {}
+
     /** A batch from the parent. The response is {@link Replica.Appended} or {@link Replica.Returned}. */
     record Propose(List<Replica.Write> writes, int mostOperations) implements Command {}
 
@@ -331,6 +334,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private Input inputOf(Command command) {
         if (command instanceof Decide decide) {
             return decide.input();
+        }
+        if (command instanceof ReceiveEntries received) {
+            return received.messages().take();
         }
         if (command instanceof Reachability change) {
             proposer.forgetWaitersOf(change.node());

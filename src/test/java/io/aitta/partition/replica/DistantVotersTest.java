@@ -10,6 +10,7 @@ import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -18,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The latency of one connection's writes to real replicas that are 30 ms apart, in virtual time. */
+/** The latency of one connection's writes to real replicas that are 30 ms apart or have slow disks, in virtual time. */
 @Tag("slow")
 class DistantVotersTest {
     private static final long ROUND_TRIP_MILLIS = 30;
@@ -38,6 +39,7 @@ class DistantVotersTest {
     void start() {
         world = new ShellWorld(1, ShellBug.NONE, directory, event -> {});
         world.distanceNanos = MILLISECONDS.toNanos(ROUND_TRIP_MILLIS) / 2;
+        world.checkpointInterval = Duration.ofMinutes(1);
         world.startQuietly();
         pass(2_000);
         assertThat(world.primary().orElseThrow().id).isEqualTo(new NodeId("n1"));
@@ -62,6 +64,27 @@ class DistantVotersTest {
     @Test
     void aLaneHasOneBatchInFlightUntilTheUpgradeIsFinalized() {
         assertThat(latenciesThrough("n3")).anyMatch(millis -> millis > 3 * ROUND_TRIP_MILLIS);
+    }
+
+    /** The entries arrive faster than a secondary could write them one by one. */
+    @Test
+    void entriesDoNotPileUpAtSecondariesWithSlowDisks() {
+        replaceDistanceBySlowDisks(15, "n2", "n3");
+        assertThat(latenciesThrough("n1")).allMatch(millis -> millis <= 2 * (15 + OVERHEAD_MILLIS));
+    }
+
+    /** A primary that overlapped its entries would take each acknowledgement only after its next fsync. */
+    @Test
+    void slowDisksAreNotMistakenForDistance() {
+        replaceDistanceBySlowDisks(30, "n1", "n2", "n3");
+        assertThat(latenciesThrough("n1")).allMatch(millis -> millis <= 2 * (30 + OVERHEAD_MILLIS));
+    }
+
+    private void replaceDistanceBySlowDisks(long fsyncMillis, String... nodes) {
+        world.distanceNanos = 0;
+        for (String node : nodes) {
+            world.node(new NodeId(node)).disk().slowDown(MILLISECONDS.toNanos(fsyncMillis));
+        }
     }
 
     /** Sends a write every 11 ms. Returns the latencies in milliseconds, except while the distance is being measured. */

@@ -59,6 +59,7 @@ public final class SimulatedDisk {
     private final Map<String, TreeMap<Long, SelectedSnapshot>> checkpoints = new HashMap<>();
     private final ArrayDeque<Write> inProgress = new ArrayDeque<>();
     private final ArrayDeque<Row> newest = new ArrayDeque<>();
+    private long extraWriteNanos;
     private long freeAtNanos;
     private long progressNanos;
     private long hangsUntilNanos;
@@ -85,6 +86,11 @@ public final class SimulatedDisk {
     private Config plugin(String common, Class<?> type) {
         return ConfigFactory.parseMap(Map.of("class", type.getName(), ID, id))
                 .withFallback(ConfigFactory.load().getConfig(common));
+    }
+
+    /** From now on, each write takes this much longer. */
+    public void slowDown(long nanos) {
+        extraWriteNanos = nanos;
     }
 
     /** Completes no writes for this time, from now on. */
@@ -136,7 +142,7 @@ public final class SimulatedDisk {
 
     private <T> Future<T> write(T result, Runnable change) {
         Promise<T> promise = Futures.promise();
-        freeAtNanos = Math.max(freeAtNanos, time.nanos()) + (50 + random.nextInt(1_000)) * MICRO;
+        freeAtNanos = Math.max(freeAtNanos, time.nanos()) + extraWriteNanos + (50 + random.nextInt(1_000)) * MICRO;
         int crashesNow = crashes;
         time.after(freeAtNanos - time.nanos(), () -> endFirst(crashesNow));
         progressNanos = inProgress.isEmpty() ? time.nanos() : progressNanos;

@@ -104,6 +104,11 @@ final class MixedLoad implements AutoCloseable {
         }
     }
 
+    /** The number of commands that have run so far. */
+    long count() {
+        return done.get();
+    }
+
     /** Waits until so many further commands have run. */
     void awaitMore(int commands) {
         long goal = done.get() + commands;

@@ -71,7 +71,12 @@ class RedisClusterImportTest extends SingleNodeFixture {
                         load.awaitMore(500);
                         // Slot 7365 is one of those that have failed over.
                         awaitChange(importer, "c");
+                        assertThat(directory.resolve("progress"))
+                                .as("the new replication id is saved before the table gets a change of the new primary")
+                                .content()
+                                .contains(replication(replica, "master_replid"));
                     }
+                    System.out.println("The load has sent " + load.count() + " commands");
                 } finally {
                     connections.forEach(RespClient::close);
                 }
@@ -82,10 +87,14 @@ class RedisClusterImportTest extends SingleNodeFixture {
                 }
                 exporter.await("the export has all", () -> valkey.client().call("GET", "{c}after-crash") != null);
             }
-            assertThat(shell.runLine(importing("-t 7 --finish")).out()).endsWith(" keys and changes\n");
-            assertThat(shell.runLine(export + " --finish").out()).endsWith(" keys and changes\n");
+            for (String finish : List.of(importing("-t 7 --finish"), export + " --finish")) {
+                var result = shell.runLine(finish);
+                assertThat(result.out()).as(result.err()).endsWith(" keys and changes\n");
+                System.out.print(result.out());
+            }
 
             var expected = contentOfCluster();
+            System.out.println("The Redis Cluster has " + expected.size() + " keys");
             assertThat(expected).hasSizeGreaterThan(200);
             assertThat(ExactContent.of(table)).containsExactlyInAnyOrderEntriesOf(expected);
             assertThat(ExactContent.of(valkey.client())).containsExactlyInAnyOrderEntriesOf(expected);

@@ -488,6 +488,8 @@ public final class RedisFollower {
         if (!link.replicationId().equals(primary.replicationId)) {
             requireCommonHistory(primary);
             primary.replicationId = link.replicationId();
+            // With the old id in the file, --resume would take the changes of the new primary for lost ones.
+            save(false);
         }
         primary.reconnects = 0;
     }

@@ -344,7 +344,8 @@ final class S3Storage implements BackupStorage {
                     request.accept("*");
                     return true;
                 } catch (S3Exception e) {
-                    if (e.statusCode() == PRECONDITION_FAILED || e.statusCode() == CONFLICT) {
+                    // A conflict only says that another request for this name was in progress, which may have failed.
+                    if (e.statusCode() == PRECONDITION_FAILED || e.statusCode() == CONFLICT && exists(name)) {
                         return false;
                     } else if (e.statusCode() != NOT_IMPLEMENTED) {
                         throw e;

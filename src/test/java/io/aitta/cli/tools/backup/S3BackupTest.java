@@ -280,6 +280,34 @@ class S3BackupTest extends BackupFixture {
         }
     }
 
+    /** If the file counted as existing, the merge of a log would delete the only copy of its batches. */
+    @Test
+    void aConflictWithAnotherWriteIsAFailureUnlessTheFileExists() throws IOException {
+        var exists = new AtomicBoolean();
+        var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        server.createContext("/", exchange -> {
+            exchange.getRequestBody().readAllBytes();
+            exchange.getResponseHeaders().add("Connection", "close");
+            boolean isWrite = exchange.getRequestMethod().equals("PUT");
+            exchange.sendResponseHeaders(isWrite ? 409 : exists.get() ? 200 : 404, -1);
+            exchange.close();
+        });
+        server.start();
+        var environment = new HashMap<>(s3.environment());
+        environment.put(
+                "AWS_ENDPOINT_URL", "http://127.0.0.1:" + server.getAddress().getPort());
+        try (var storage = S3Storage.open(url, environment)) {
+            assertThatThrownBy(() -> ChecksummedJson.create(storage, "file", BackupFormat.SEGMENTED, "first"))
+                    .isInstanceOf(BackupException.class)
+                    .hasMessageContaining("HTTP 409");
+            exists.set(true);
+            assertThat(ChecksummedJson.create(storage, "file", BackupFormat.SEGMENTED, "second"))
+                    .isFalse();
+        } finally {
+            server.stop(0);
+        }
+    }
+
     /** This decides between two runs that complete in the same instant. */
     @ParameterizedTest
     @ValueSource(ints = {0, 100, S3Storage.PART_BYTES, S3Storage.PART_BYTES + 1, 4 * S3Storage.PART_BYTES + 1})

@@ -17,6 +17,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.StoredScript;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -187,6 +188,14 @@ class ContinuousBackupTest extends BackupFixture {
         var result = shell.runLine("-o json backup " + command + " " + root + " " + options);
         assertThat(result.status()).as(result.err()).isZero();
         return new ObjectMapper().readTree(result.out());
+    }
+
+    private long restorableUntil() {
+        try {
+            return json("show", "").at("/ranges/0/to_millis").asLong();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private void write(Random random) {
@@ -496,9 +505,12 @@ class ContinuousBackupTest extends BackupFixture {
             shell.runLine("backup create " + root + " --follow").fails(3, "wait for its end\n");
             fault = Fault.OUTAGE;
             put("t", "key-1", "during the outage");
+            long written = pointInTime();
             Await.until("a round fails", () -> notes.toString().contains("shipping changes failed"));
             fault = Fault.NONE;
             Await.until("a round succeeds", () -> notes.contains("shipping changes works again"));
+            // That round may have read the partitions before the write.
+            Await.until("the write is shipped", () -> restorableUntil() >= written);
         } finally {
             backup.stop();
             running.get();

@@ -270,6 +270,10 @@
         <targetPath>aitta</targetPath>
       </resource>
       <resource>
+        <directory>src/main/resources-filtered</directory>
+        <filtering>true</filtering>
+      </resource>
+      <resource>
         <directory>.</directory>
         <includes><include>LICENSE</include><include>NOTICE</include></includes>
         <targetPath>META-INF</targetPath>
@@ -393,21 +397,41 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <version>3.4.2</version>
-        <configuration>
-          <archive>
-            <!-- 'java -jar' works wherever lib/ lies beside the jar: in target/ and in the distribution. -->
-            <manifest>
-              <mainClass>io.aitta.cli.Aitta</mainClass>
-              <addClasspath>true</addClasspath>
-              <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
-              <classpathPrefix>lib/</classpathPrefix>
-            </manifest>
-            <manifestEntries>
-              <!-- RocksDB and Netty load native libraries, about which JDK 24 and newer would warn. -->
-              <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
-            </manifestEntries>
-          </archive>
-        </configuration>
+        <executions>
+          <execution>
+            <id>default-jar</id>
+            <configuration>
+              <!-- This jar is also a library, which must not replace classes of an application's Pekko. -->
+              <excludes><exclude>org/**</exclude></excludes>
+              <archive>
+                <!-- 'java -jar' works wherever lib/ lies beside the jar: in target/ and in the distribution. -->
+                <manifest>
+                  <mainClass>io.aitta.cli.Aitta</mainClass>
+                  <addClasspath>true</addClasspath>
+                  <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
+                  <classpathPrefix>lib/</classpathPrefix>
+                </manifest>
+                <manifestEntries>
+                  <!-- Maven puts this entry before the dependencies, so the patch takes precedence over pekko-remote. -->
+                  <Class-Path>lib/aitta-${project.version}-pekko-patch.jar</Class-Path>
+                  <!-- RocksDB and Netty load native libraries, about which JDK 24 and newer would warn. -->
+                  <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
+                </manifestEntries>
+              </archive>
+            </configuration>
+          </execution>
+          <execution>
+            <!-- TcpFraming, which replaces a class of Pekko: see the package io.aitta.internals. -->
+            <id>pekko-patch</id>
+            <phase>package</phase>
+            <goals><goal>jar</goal></goals>
+            <configuration>
+              <classifier>pekko-patch</classifier>
+              <includes><include>org/apache/pekko/**</include></includes>
+              <outputDirectory>${project.build.directory}/lib</outputDirectory>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <!-- target/lib is what the launcher puts on the class path. -->

@@ -2,6 +2,7 @@ package io.aitta.health;
 
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth.NodeState;
+import io.aitta.internals.ClusterReachability;
 import io.aitta.topology.membership.BrokenLinks;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -13,15 +14,12 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.cluster.ClusterEvent;
 import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
-import org.apache.pekko.cluster.Reachability;
 import org.apache.pekko.cluster.UniqueAddress;
 import org.apache.pekko.cluster.typed.Cluster;
-import scala.jdk.javaapi.CollectionConverters;
 
 /**
  * The members of the cluster, and those that this node cannot reach, according to the events received so far. The state
- * that Pekko's {@code Cluster} itself returns may be newer or older. Pekko's public events do not say which node cannot
- * reach a member, so this class uses an internal event of Pekko, as Pekko's split brain resolver does. Not thread-safe.
+ * that Pekko's {@code Cluster} itself returns may be newer or older. Not thread-safe.
  */
 public final class ClusterMembers {
     private static final String NODE_ROLE = "node-";
@@ -46,8 +44,9 @@ public final class ClusterMembers {
      * @return whether the members or the links between them may have changed
      */
     public boolean take(ClusterEvent.ClusterDomainEvent event) {
-        if (event instanceof ClusterEvent.ReachabilityChanged found) {
-            var now = linksOf(found);
+        var broken = ClusterReachability.brokenLinksIn(event);
+        if (broken.isPresent()) {
+            var now = linksOf(broken.get());
             boolean changed = !now.equals(links);
             links = now;
             return changed;
@@ -137,13 +136,9 @@ public final class ClusterMembers {
                 .map(role -> role.substring(prefix.length()));
     }
 
-    private static BrokenLinks<UniqueAddress> linksOf(ClusterEvent.ReachabilityChanged event) {
+    private static BrokenLinks<UniqueAddress> linksOf(List<ClusterReachability.BrokenLink> broken) {
         var links = new BrokenLinks.Builder<UniqueAddress>();
-        for (var record : CollectionConverters.asJava(event.reachability().records())) {
-            if (!record.status().equals(Reachability.Reachable$.MODULE$)) {
-                links.add(record.observer(), record.subject());
-            }
-        }
+        broken.forEach(link -> links.add(link.observer(), link.subject()));
         return links.build();
     }
 }

@@ -42,6 +42,7 @@ import io.aitta.health.ClusterEventListener;
 import io.aitta.health.Fault;
 import io.aitta.health.FsyncProbe;
 import io.aitta.health.HealthMonitor;
+import io.aitta.internals.ArteryConnections;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
 import io.aitta.metrics.Tracing;

@@ -2,14 +2,20 @@ package io.aitta.arch;
 
 import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.JavaAccess;
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.properties.CanBeAnnotated;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
+import com.tngtech.archunit.lang.ArchRule;
 import io.aitta.node.Main;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,17 +40,20 @@ class LayersTest {
             Map.entry("common", ""),
             Map.entry("lua", ""),
             Map.entry("raft", ""),
+            Map.entry("internals", ""),
             Map.entry("kv", "lua"),
             Map.entry("topology", "raft"),
             Map.entry("config", "topology"),
             Map.entry("metrics", "config"),
             Map.entry("security", "config"),
-            Map.entry("health", "topology"),
-            Map.entry("storage", "raft kv config metrics"),
+            Map.entry("health", "topology internals"),
+            Map.entry("storage", "raft kv config metrics internals"),
             Map.entry("partition", "raft kv topology config metrics security health storage"),
             Map.entry("orchestrator", "raft kv topology config health partition"),
-            Map.entry("api", "raft kv topology config metrics security health storage partition orchestrator"),
-            Map.entry("node", "lua raft kv topology config metrics security health storage partition orchestrator api"),
+            Map.entry("api", "raft kv topology config metrics security health storage partition orchestrator internals"),
+            Map.entry(
+                    "node",
+                    "lua raft kv topology config metrics security health storage partition orchestrator api internals"),
             Map.entry("client", ""),
             Map.entry("cli", "raft kv config security storage node client"),
             Map.entry("testkit", "config node client"));
@@ -90,6 +99,57 @@ class LayersTest {
                 .dependOnClassesThat()
                 .belongToAnyOf(java.util.Random.class, Thread.class)
                 .check(AITTA);
+    }
+
+    @Test
+    void onlyThePackageInternalsUsesTheInternalsOfPekkoAndH2() {
+        fence().check(AITTA);
+    }
+
+    @Test
+    void theFenceDetectsEachKindOfUse() {
+        for (Class<?> planted : FenceViolations.class.getDeclaredClasses()) {
+            assertThat(fence().evaluate(new ClassFileImporter().importClasses(planted))
+                            .hasViolation())
+                    .as(planted.getSimpleName())
+                    .isTrue();
+        }
+    }
+
+    private static ArchRule fence() {
+        var internalType = resideInAnyPackage(
+                        "org.h2..",
+                        "org.apache.pekko..impl..",
+                        "org.apache.pekko..internal..",
+                        "org.apache.pekko..shaded..",
+                        "org.apache.pekko.remote..")
+                .or(DescribedPredicate.<JavaClass>describe("are internal API", LayersTest::isInternalApi))
+                // The public parts of those packages.
+                .and(not(nameMatching("org\\.h2\\.api\\..*|.*\\.artery\\.tcp\\.SSLEngineProvider(Setup)?")));
+        DescribedPredicate<JavaAccess<?>> internalMember = DescribedPredicate.describe(
+                "the target is internal API, or opens a private member", access -> access.getName()
+                                .equals("setAccessible")
+                        || access.getTarget()
+                                .resolveMember()
+                                .filter(LayersTest::isInternalApi)
+                                .isPresent());
+        return noClasses()
+                .that()
+                .resideOutsideOfPackage("io.aitta.internals")
+                .and()
+                .haveNameNotMatching("org\\.apache\\.pekko\\.remote\\.artery\\.tcp\\.TcpFraming(\\$.*)?")
+                .should()
+                .dependOnClassesThat(internalType)
+                .orShould()
+                .accessTargetWhere(internalMember)
+                .orShould()
+                .resideInAnyPackage("org.apache.pekko..", "org.h2..");
+    }
+
+    /** Scala's {@code private[pekko]} leaves no trace for Java, but Pekko also annotates most such declarations. */
+    private static boolean isInternalApi(CanBeAnnotated declaration) {
+        return declaration.isAnnotatedWith("org.apache.pekko.annotation.InternalApi")
+                || declaration.isAnnotatedWith("org.apache.pekko.annotation.InternalStableApi");
     }
 
     /** A limit that took its own fraction of the heap would be missing from the sum of the shares. */

@@ -3,6 +3,7 @@ package io.aitta.health;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
+import io.aitta.internals.ArteryConnections;
 import io.aitta.partition.transport.PeerConnections;
 import io.aitta.topology.Topology;
 import java.io.IOException;

@@ -3,9 +3,8 @@ package io.aitta.api.grpc;
 import static io.aitta.api.grpc.Http2Frames.COMPRESSION_ERROR;
 import static io.aitta.api.grpc.Http2Frames.ENHANCE_YOUR_CALM;
 
-import java.io.ByteArrayInputStream;
+import io.aitta.internals.HpackDecoder;
 import java.io.IOException;
-import org.apache.pekko.http.shaded.com.twitter.hpack.Decoder;
 import org.apache.pekko.util.ByteString;
 
 /**
@@ -30,7 +29,7 @@ final class HeaderBlockValidator {
     private static final int FIELD_OVERHEAD_BYTES = 32;
     private static final int ELEMENT_HEAP_BYTES = 100;
 
-    private final Decoder decoder = new Decoder(Integer.MAX_VALUE, TABLE_BYTES);
+    private final HpackDecoder decoder = new HpackDecoder(TABLE_BYTES);
     private int listBytes;
     private int elements;
     private int maxHeapBytes;
@@ -45,10 +44,8 @@ final class HeaderBlockValidator {
         listBytes = 0;
         elements = 0;
         try {
-            decoder.decode(new ByteArrayInputStream(block.toArray()), this::count);
-            decoder.endHeaderBlock();
-        } catch (IOException | AssertionError malformed) {
-            // The decoder throws AssertionError for a Huffman-coded name that is empty.
+            decoder.decode(block.toArray(), this::count);
+        } catch (IOException malformed) {
             throw new Http2Violation(COMPRESSION_ERROR, "a header block is not valid HPACK");
         }
         if (listBytes > MAX_LIST_BYTES) {
@@ -63,17 +60,12 @@ final class HeaderBlockValidator {
         maxHeapBytes = Math.max(maxHeapBytes, listBytes + elements * ELEMENT_HEAP_BYTES);
     }
 
-    /**
-     * The decoder's callback, which counts one header field. It returns {@code cached} unchanged, because all decoders
-     * share the cached values of HPACK's static table.
-     */
-    private Object count(String name, String value, Object cached, boolean isSensitive) {
+    private void count(String name, String value) {
         if (listBytes <= MAX_LIST_BYTES) {
             listBytes += name.length() + value.length() + FIELD_OVERHEAD_BYTES;
             // Pekko parses name and value as one line, so a name can carry a list too.
             elements += 1 + separators(name) + separators(value);
         }
-        return cached;
     }
 
     private static int separators(String text) {

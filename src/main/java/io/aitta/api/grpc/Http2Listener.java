@@ -6,26 +6,20 @@ import io.aitta.api.MemoryBudget;
 import io.aitta.api.TlsLayer;
 import io.aitta.common.HostPort;
 import io.aitta.config.GrpcSettings;
+import io.aitta.internals.Http2Engine;
+import io.aitta.internals.HttpConnections;
 import io.aitta.security.Tls;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import javax.net.ssl.SSLEngine;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.ActorSystem;
-import org.apache.pekko.http.impl.engine.http2.Http2$;
-import org.apache.pekko.http.impl.engine.http2.Http2Blueprint;
-import org.apache.pekko.http.impl.engine.http2.NoOpTelemetry$;
-import org.apache.pekko.http.impl.engine.server.HttpAttributes$;
-import org.apache.pekko.http.impl.engine.server.MasterServerTerminator;
-import org.apache.pekko.http.impl.engine.server.ServerTerminator;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
-import org.apache.pekko.http.scaladsl.Http$;
 import org.apache.pekko.http.scaladsl.settings.ServerSettings;
 import org.apache.pekko.japi.Pair;
 import org.apache.pekko.stream.Materializer;
@@ -39,16 +33,13 @@ import org.apache.pekko.stream.javadsl.Tcp.IncomingConnection;
 import org.apache.pekko.util.ByteString;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import scala.concurrent.Future;
-import scala.jdk.javaapi.DurationConverters;
-import scala.jdk.javaapi.FutureConverters;
 
 /**
  * Accepts the connections of the gRPC port, and assembles each one: TCP, TLS, {@link Http2Guard}, Pekko's HTTP/2
  * engine, the handler. There is no HTTP/1.1, and so no upgrade from it that could bypass the guard.
  *
- * <p>Pekko HTTP's {@code bind} has no place for a stage between TLS and the engine, so this class calls the engine's
- * internal API. Check it whenever pekko-http is updated.
+ * <p>Pekko HTTP's {@code bind} has no place for a stage between TLS and the engine, so this class assembles the
+ * connections itself, around {@link Http2Engine}.
  */
 final class Http2Listener {
     private static final Logger LOG = LoggerFactory.getLogger(Http2Listener.class);
@@ -68,17 +59,11 @@ final class Http2Listener {
     private final GrpcSettings settings;
     private final ServerSettings http;
     private final Optional<BidiFlow<ByteString, ByteString, ByteString, ByteString, NotUsed>> tlsLayer;
-    private final org.apache.pekko.stream.scaladsl.BidiFlow<
-                    org.apache.pekko.http.scaladsl.model.HttpResponse,
-                    ByteString,
-                    ByteString,
-                    org.apache.pekko.http.scaladsl.model.HttpRequest,
-                    ServerTerminator>
-            protocol;
+    private final Http2Engine engine;
     private final Handler handler;
     private final MemoryBudget budget;
     private final ConnectionLimit limit;
-    private final MasterServerTerminator terminators;
+    private final HttpConnections connections;
     private final LogLimiter errorLog =
             new LogLimiter(1, count -> LOG.warn("{} more gRPC connections were closed for errors", count));
 
@@ -94,15 +79,9 @@ final class Http2Listener {
                 .withFallback(ConfigFactory.parseResources("aitta-grpc.conf"))
                 .withFallback(system.settings().config()));
         tlsLayer = tls.map(with -> TlsLayer.of(() -> sslEngine(with)));
-        protocol = Http2Blueprint.serverStack(
-                http,
-                system.log(),
-                scala.collection.immutable.List$.MODULE$.empty(),
-                false,
-                NoOpTelemetry$.MODULE$,
-                Http$.MODULE$.apply(system).dateHeaderRendering());
+        engine = new Http2Engine(system, http);
         limit = new ConnectionLimit(settings.connections(), tls.isEmpty(), materializer);
-        terminators = new MasterServerTerminator(system.log());
+        connections = new HttpConnections(system, system.dispatcher());
     }
 
     CompletionStage<Tcp.ServerBinding> bind(String host) {
@@ -116,8 +95,7 @@ final class Http2Listener {
 
     /** Sends GOAWAY on all connections, and closes each when its requests are done, or else after {@code timeout}. */
     CompletionStage<Done> closeConnections(Duration timeout) {
-        return FutureConverters.asJava(terminators.terminate(DurationConverters.toScala(timeout), system.dispatcher()))
-                .thenApply(terminated -> Done.getInstance());
+        return connections.closeAll(timeout);
     }
 
     private void serve(IncomingConnection connection) {
@@ -126,22 +104,21 @@ final class Http2Listener {
                 "the gRPC connection from " + HostPort.of(client.getAddress().getHostAddress(), client.getPort());
         var account = budget.open(name, CONNECTION_BYTES + (tlsLayer.isPresent() ? Tls.CONNECTION_BYTES : 0));
         var streams = new Http2Streams(account);
-        Flow<ByteString, ByteString, ServerTerminator> server =
-                engine(streams).join(BidiFlow.fromGraph(new Http2Guard(streams, reason -> logError(name, reason))));
+        Flow<ByteString, ByteString, HttpConnections.Handle> server = engine.serve(
+                        (id, request) -> streams.handle(id, request, handler))
+                .join(BidiFlow.fromGraph(new Http2Guard(streams, reason -> logError(name, reason))));
         if (tlsLayer.isPresent()) {
             server = server.join(tlsLayer.get());
         }
         Flow<ByteString, ByteString, CompletionStage<Done>> socket =
                 connection.flow().watchTermination(Keep.right());
-        // Without the delay, a cancellation could overtake the last frames.
-        var delayedCancellation = Http$.MODULE$.cancellationStrategyAttributeForDelay(http.streamCancellationDelay());
-        Pair<ServerTerminator, CompletionStage<Done>> running = server.joinMat(
-                        socket, Keep.<ServerTerminator, CompletionStage<Done>>both())
-                .withAttributes(HttpAttributes$.MODULE$.remoteAddress(client).and(delayedCancellation))
+        Pair<HttpConnections.Handle, CompletionStage<Done>> running = server.joinMat(
+                        socket, Keep.<HttpConnections.Handle, CompletionStage<Done>>both())
+                .withAttributes(engine.attributes(client))
                 .run(materializer);
-        terminators.registerConnection(running.first(), system.dispatcher());
+        connections.add(running.first());
         running.second().whenComplete((done, failure) -> {
-            terminators.removeConnection(running.first());
+            connections.remove(running.first());
             account.close();
             limit.release();
         });
@@ -150,26 +127,6 @@ final class Http2Listener {
     private void logError(String connection, String reason) {
         if (errorLog.tryAcquire()) {
             LOG.warn("Closing {}: {}", connection, reason);
-        }
-    }
-
-    private Flow<ByteString, ByteString, ServerTerminator> engine(Http2Streams streams) {
-        return Http2Blueprint.handleWithStreamIdHeader(
-                        http.getHttp2Settings().getMaxConcurrentStreams(),
-                        request -> call(request, streams),
-                        system.dispatcher())
-                .joinMat(protocol, (NotUsed unused, ServerTerminator terminator) -> terminator)
-                .asJava();
-    }
-
-    @SuppressWarnings("unchecked") // Every javadsl response is also a scaladsl response.
-    private Future<org.apache.pekko.http.scaladsl.model.HttpResponse> call(HttpRequest request, Http2Streams streams) {
-        try {
-            int id = (Integer) request.getAttribute(Http2$.MODULE$.streamId()).orElseThrow();
-            Future<?> response = FutureConverters.asScala(streams.handle(id, request, handler));
-            return (Future<org.apache.pekko.http.scaladsl.model.HttpResponse>) response;
-        } catch (Exception failure) {
-            return FutureConverters.asScala(CompletableFuture.failedFuture(failure));
         }
     }
 

@@ -9,6 +9,7 @@ import io.aitta.api.RequestIds;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.TextSanitizer;
 import io.aitta.config.GrpcSettings;
+import io.aitta.internals.GrpcWriters;
 import io.aitta.metrics.RequestMetrics;
 import io.aitta.proto.v1.ErrorReason;
 import io.grpc.Status;
@@ -25,8 +26,6 @@ import org.apache.pekko.actor.ClassicActorSystemProvider;
 import org.apache.pekko.grpc.GrpcProtocol;
 import org.apache.pekko.grpc.ProtobufSerializer;
 import org.apache.pekko.grpc.Trailers;
-import org.apache.pekko.grpc.internal.GrpcProtocolNative;
-import org.apache.pekko.grpc.internal.Identity$;
 import org.apache.pekko.grpc.javadsl.GrpcExceptionHandler;
 import org.apache.pekko.grpc.javadsl.GrpcMarshalling;
 import org.apache.pekko.grpc.javadsl.MetadataBuilder;
@@ -82,7 +81,7 @@ final class RpcRouter {
     private final GrpcSettings settings;
     private final ClassicActorSystemProvider system;
     private final Materializer materializer;
-    private final GrpcProtocol.GrpcProtocolWriter writer = GrpcProtocolNative.newWriter(Identity$.MODULE$);
+    private final GrpcProtocol.GrpcProtocolWriter writer = GrpcWriters.uncompressed();
 
     /**
      * @param calls executes the calls of {@code Kv.Pipeline}

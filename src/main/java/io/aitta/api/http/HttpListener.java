@@ -4,6 +4,8 @@ import io.aitta.api.MemoryBudget;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.TlsLayer;
 import io.aitta.common.HostPort;
+import io.aitta.internals.Http1Engine;
+import io.aitta.internals.HttpConnections;
 import io.aitta.security.Tls;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -14,33 +16,21 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.ActorSystem;
-import org.apache.pekko.http.impl.engine.server.GracefulTerminatorStage$;
-import org.apache.pekko.http.impl.engine.server.MasterServerTerminator;
-import org.apache.pekko.http.impl.engine.server.ServerTerminator;
-import org.apache.pekko.http.scaladsl.Http$;
 import org.apache.pekko.http.scaladsl.model.HttpRequest;
-import org.apache.pekko.http.scaladsl.model.HttpResponse;
 import org.apache.pekko.http.scaladsl.settings.ServerSettings;
-import org.apache.pekko.stream.BidiShape;
-import org.apache.pekko.stream.Graph;
 import org.apache.pekko.stream.KillSwitches;
 import org.apache.pekko.stream.Materializer;
 import org.apache.pekko.stream.SharedKillSwitch;
 import org.apache.pekko.stream.StreamTcpException;
-import org.apache.pekko.stream.TLSProtocol.SslTlsInbound;
-import org.apache.pekko.stream.TLSProtocol.SslTlsOutbound;
 import org.apache.pekko.stream.javadsl.BidiFlow;
 import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Tcp;
 import org.apache.pekko.stream.javadsl.Tcp.IncomingConnection;
-import org.apache.pekko.stream.scaladsl.TLSPlacebo;
 import org.apache.pekko.util.ByteString;
-import scala.Option;
 import scala.concurrent.duration.FiniteDuration;
 import scala.jdk.javaapi.DurationConverters;
-import scala.jdk.javaapi.FutureConverters;
 
 /**
  * Accepts the connections of the HTTP port, and assembles each one: TCP, TLS, {@link FramingStage}, Pekko's HTTP/1.1
@@ -50,7 +40,7 @@ import scala.jdk.javaapi.FutureConverters;
  * peers cannot lock out health checks. If all connections have sent one, further connections wait.
  *
  * <p>Pekko HTTP's {@code bind} has no place for a stage between TLS and the engine, and cannot close a connection. So this
- * class calls the engine's internal API. Check it whenever pekko-http is updated.
+ * class assembles the connections itself, around {@link Http1Engine}.
  */
 final class HttpListener {
     /** The heap overhead of a connection: stream stages, the parser's table of header names, and buffered output. */
@@ -80,7 +70,7 @@ final class HttpListener {
     private final Optional<BidiFlow<ByteString, ByteString, ByteString, ByteString, NotUsed>> tlsLayer;
     private final MemoryBudget budget;
     private final Handler handler;
-    private final MasterServerTerminator terminators;
+    private final HttpConnections engines;
     /** The open connections, the oldest first. */
     private final Queue<Connection> connections = new ConcurrentLinkedQueue<>();
 
@@ -97,7 +87,7 @@ final class HttpListener {
         this.budget = budget;
         this.handler = handler;
         tlsLayer = tls.map(with -> TlsLayer.of(with::serverEngine));
-        terminators = new MasterServerTerminator(system.log());
+        engines = new HttpConnections(system, materializer.executionContext());
     }
 
     CompletionStage<Tcp.ServerBinding> bind(String host, int port) {
@@ -112,9 +102,7 @@ final class HttpListener {
 
     /** Closes each connection when its request is done, or else after {@code timeout}. */
     CompletionStage<Done> closeConnections(Duration timeout) {
-        return FutureConverters.asJava(
-                        terminators.terminate(DurationConverters.toScala(timeout), materializer.executionContext()))
-                .thenApply(terminated -> Done.getInstance());
+        return engines.closeAll(timeout);
     }
 
     /** Completes normally when the connection has closed, for whatever reason. */
@@ -135,7 +123,9 @@ final class HttpListener {
         connections.add(connection);
         account.evicted().thenRun(connection::reset);
 
-        var server = engine(client, account).join(BidiFlow.fromGraph(new FramingStage(account)));
+        var server = Http1Engine.serve(
+                        system, settings, client, tlsLayer.isPresent(), request -> handler.handle(request, account))
+                .join(BidiFlow.fromGraph(new FramingStage(account)));
         // A client may half-close the socket and still wait for the response, so the connection counts as closed only
         // when both directions have ended.
         var watched = Flow.of(ByteString.class)
@@ -144,46 +134,16 @@ final class HttpListener {
                         (unused, done) -> done.toCompletableFuture().exceptionally(lost -> Done.getInstance()));
         var socket = watched.via(incoming.flow())
                 .viaMat(watched, (output, input) -> output.thenCombine(input, (done, too) -> done));
-        // Without the delay, a cancellation could overtake the last response.
-        var delayedCancellation =
-                Http$.MODULE$.cancellationStrategyAttributeForDelay(settings.streamCancellationDelay());
         var running = tlsLayer.map(tls -> server.join(tls))
                 .orElse(server)
                 .joinMat(socket, Keep.both())
-                .withAttributes(delayedCancellation)
+                .withAttributes(HttpConnections.delayedCancellation(settings))
                 .run(materializer);
-        terminators.registerConnection(running.first(), materializer.executionContext());
+        engines.add(running.first());
         return running.second().whenComplete((done, never) -> {
-            terminators.removeConnection(running.first());
+            engines.remove(running.first());
             connections.remove(connection);
             account.close();
         });
-    }
-
-    /**
-     * A pass-through stand-in for Pekko's TLS stage, whose message types the engine expects. The cast is needed because
-     * Java does not see the covariance of the Scala types.
-     */
-    @SuppressWarnings("unchecked")
-    private static Graph<BidiShape<SslTlsOutbound, ByteString, ByteString, SslTlsInbound>, NotUsed> placebo() {
-        return (Graph<BidiShape<SslTlsOutbound, ByteString, ByteString, SslTlsInbound>, NotUsed>)
-                (Graph<?, ?>) TLSPlacebo.apply();
-    }
-
-    private Flow<ByteString, ByteString, ServerTerminator> engine(InetSocketAddress client, Account account) {
-        var protocol = Http$.MODULE$
-                .apply(system)
-                .serverLayer(settings, Option.apply(client), system.log(), tlsLayer.isPresent())
-                .atop(placebo());
-        return Flow.<HttpRequest>create()
-                .mapAsync(1, request -> handler.handle(request, account))
-                // Every javadsl response is also a scaladsl response.
-                .map(HttpResponse.class::cast)
-                .joinMat(
-                        GracefulTerminatorStage$.MODULE$
-                                .apply(system, settings)
-                                .atop(protocol)
-                                .asJava(),
-                        Keep.right());
     }
 }

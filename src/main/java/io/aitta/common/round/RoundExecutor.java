@@ -18,7 +18,6 @@ import org.apache.pekko.dispatch.DispatcherPrerequisites;
 import org.apache.pekko.dispatch.ExecutorServiceConfigurator;
 import org.apache.pekko.dispatch.ExecutorServiceFactory;
 import org.apache.pekko.dispatch.MonitorableThreadFactory;
-import org.apache.pekko.dispatch.ThreadPoolConfig;
 
 /**
  * A thread pool that works in {@link Round rounds}. A worker runs the waiting tasks in order, and the tasks that these
@@ -256,8 +255,8 @@ public final class RoundExecutor extends ThreadPoolExecutor {
 
         /** The number of workers for a dispatcher with this configuration. */
         public static int threads(Config config) {
-            return ThreadPoolConfig.scaledPoolSize(
-                    config.getInt("threads.min"), config.getDouble("threads.factor"), config.getInt("threads.max"));
+            int scaled = (int) Math.ceil(Runtime.getRuntime().availableProcessors() * config.getDouble("threads.factor"));
+            return Math.min(Math.max(scaled, config.getInt("threads.min")), config.getInt("threads.max"));
         }
 
         @Override

@@ -1,8 +1,8 @@
 package io.aitta.storage.journal;
 
+import io.aitta.common.CorruptDataException;
 import io.aitta.proto.record.v1.HistoryChunk;
 import io.aitta.storage.journal.SegmentRecord.Kind;
-import io.aitta.storage.rocksdb.CorruptDataException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,8 +1,10 @@
 package io.aitta.storage.journal;
 
 import com.google.common.base.Throwables;
+import io.aitta.common.CorruptDataException;
 import io.aitta.config.DurableFile;
-import io.aitta.storage.rocksdb.CorruptDataException;
+import io.aitta.internals.H2Engine;
+import io.aitta.internals.H2File;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.EOFException;
 import java.io.IOException;
@@ -15,20 +17,11 @@ import java.sql.Statement;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.h2.api.ErrorCode;
-import org.h2.engine.Database;
-import org.h2.engine.SessionLocal;
-import org.h2.jdbc.JdbcConnection;
-import org.h2.mvstore.DataUtils;
-import org.h2.mvstore.FileStore;
-import org.h2.mvstore.MVStore;
-import org.h2.mvstore.MVStoreException;
-import org.h2.mvstore.RandomAccessStore;
-import org.h2.store.fs.FilePath;
 import slick.jdbc.H2Profile$;
 import slick.jdbc.JdbcProfile;
 
 /**
- * An H2 database in this process, in one file on top of {@link ChecksummedFile}. An existing file that cannot be
+ * An H2 database in this process, in one file on top of {@code ChecksummedFile}. An existing file that cannot be
  * read is neither overwritten nor replaced, and data that was synced survives a power failure.
  *
  * <p>Every commit writes to the file once, at the time of the commit ({@code WRITE_DELAY=0}), and H2 has no thread that
@@ -47,23 +40,23 @@ final class H2Database implements SqlDatabase {
     private final String fileSystem;
 
     /**
-     * H2's internal database object, which {@link #abandon} shuts down; null until the first {@link #open}. It is kept
+     * The database's engine, which {@link #abandon} shuts down; null until the first {@link #open}. It is kept
      * here because a failed connection no longer exposes its database.
      */
-    private Database database;
+    private H2Engine engine;
 
     H2Database(JournalSettings settings) {
         this(settings, "");
     }
 
     /**
-     * @param fileSystem the URL prefix of the H2 file system below {@link ChecksummedFile}; tests use one that tears
+     * @param fileSystem the URL prefix of the H2 file system below {@code ChecksummedFile}; tests use one that tears
      *     writes
      */
     H2Database(JournalSettings settings, String fileSystem) {
         this.settings = settings;
         this.fileSystem = fileSystem;
-        ChecksummedFilePath.register();
+        H2File.registerFileSystem();
     }
 
     @Override
@@ -74,15 +67,15 @@ final class H2Database implements SqlDatabase {
     @Override
     public Connection open() throws SQLException {
         try {
-            FilePath file = filePath(NAME);
+            H2File file = filePath(NAME);
             if (!file.exists()) {
                 create();
-            } else if (file.size() < 2L * ChunkChecksum.BLOCK) {
+            } else if (file.size() < H2File.HEADER_BYTES) {
                 // H2 would treat a file without a complete header as a new, empty database.
                 throw corrupt("it is only " + file.size() + " bytes long", null);
             }
             var connection = connect(NAME);
-            database = databaseOf(connection);
+            engine = new H2Engine(connection);
             try {
                 SqlTables.prepare(connection, "h2.sql");
                 sync(connection);
@@ -98,8 +91,8 @@ final class H2Database implements SqlDatabase {
 
     /** Connects to the file in a journal's directory without ever writing to it. */
     static Connection openReadOnly(Path directory) throws SQLException {
-        ChecksummedFilePath.register();
-        String url = ChecksummedFilePath.jdbcUrl(
+        H2File.registerFileSystem();
+        String url = H2File.jdbcUrl(
                 OPENINGS.incrementAndGet(),
                 directory.resolve(NAME).toAbsolutePath().toString());
         return DriverManager.getConnection(
@@ -133,7 +126,7 @@ final class H2Database implements SqlDatabase {
         if (Files.exists(marker)) {
             throw JournalException.missing(fileIn(settings.directory()));
         }
-        FilePath unfinished = filePath(NAME + "-unfinished");
+        H2File unfinished = filePath(NAME + "-unfinished");
         if (unfinished.exists()) {
             unfinished.delete();
         }
@@ -141,7 +134,7 @@ final class H2Database implements SqlDatabase {
             SqlTables.prepare(connection, "h2.sql");
             close(connection);
         }
-        unfinished.moveTo(filePath(NAME), true);
+        unfinished.moveTo(filePath(NAME));
         writeMarker(marker);
     }
 
@@ -161,7 +154,7 @@ final class H2Database implements SqlDatabase {
     private Connection connect(String name) throws SQLException {
         boolean create = !name.equals(NAME);
         String path = fileSystem + settings.directory().resolve(name);
-        String url = ChecksummedFilePath.jdbcUrl(OPENINGS.incrementAndGet(), path)
+        String url = H2File.jdbcUrl(OPENINGS.incrementAndGet(), path)
                 + ";WRITE_DELAY=0;RETENTION_TIME=0;PAGE_SIZE=4096;DB_CLOSE_ON_EXIT=FALSE;TRACE_LEVEL_FILE=0;MAX_COMPACT_TIME=0;CACHE_SIZE="
                 + settings.cacheKib() + (create ? "" : ";IFEXISTS=TRUE");
         return DriverManager.getConnection(url, "sa", "");
@@ -172,8 +165,8 @@ final class H2Database implements SqlDatabase {
         return filePath(NAME).size();
     }
 
-    private FilePath filePath(String name) {
-        return FilePath.get(fileSystem + settings.directory().resolve(name + ".mv.db"));
+    private H2File filePath(String name) {
+        return new H2File(fileSystem + settings.directory().resolve(name + ".mv.db"));
     }
 
     @Override
@@ -183,25 +176,13 @@ final class H2Database implements SqlDatabase {
 
     @Override
     public boolean tidy(Connection connection) throws SQLException {
-        MVStore store = storeOf(connection);
-        FileStore<?> file = store.getFileStore();
-        if (file.size() <= settings.compactAboveBytes()) {
-            return false;
-        }
-        boolean more = false;
-        if (file.getFillRate() < POOR_FILL_PERCENT) {
-            ((RandomAccessStore) file).compactMoveChunks(POOR_FILL_PERCENT, TIDY_BYTES, store);
-            more = true;
-        }
-        if (file.getChunksFillRate() < POOR_FILL_PERCENT) {
-            more |= file.compact(POOR_FILL_PERCENT, TIDY_BYTES);
-        }
-        return more;
+        var current = new H2Engine(connection);
+        return current.fileBytes() > settings.compactAboveBytes() && current.compact(POOR_FILL_PERCENT, TIDY_BYTES);
     }
 
     @Override
     public void abandon(Connection connection) {
-        database.shutdownImmediately();
+        engine.shutDownImmediately();
     }
 
     @Override
@@ -209,14 +190,6 @@ final class H2Database implements SqlDatabase {
         try (Statement statement = connection.createStatement()) {
             statement.execute("SHUTDOWN");
         }
-    }
-
-    static MVStore storeOf(Connection connection) throws SQLException {
-        return databaseOf(connection).getStore().getMvStore();
-    }
-
-    private static Database databaseOf(Connection connection) throws SQLException {
-        return ((SessionLocal) connection.unwrap(JdbcConnection.class).getSession()).getDatabase();
     }
 
     private JournalException explain(SQLException e) {
@@ -249,10 +222,8 @@ final class H2Database implements SqlDatabase {
     /** Reports a failure if H2 has found its file corrupt. */
     static void reportIfCorrupt(Throwable failure, Corruption corruption) {
         for (Throwable cause : Throwables.getCausalChain(failure)) {
-            if (cause instanceof MVStoreException h2
-                    && h2.getErrorCode() == DataUtils.ERROR_FILE_CORRUPT
-                    && !isOfOperatingSystem(failure)) {
-                corruption.report("the journal", h2.getMessage());
+            if (H2Engine.reportsCorruptFile(cause) && !isOfOperatingSystem(failure)) {
+                corruption.report("the journal", cause.getMessage());
             }
         }
     }

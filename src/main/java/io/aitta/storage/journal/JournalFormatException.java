@@ -1,6 +1,6 @@
 package io.aitta.storage.journal;
 
-import io.aitta.storage.rocksdb.CorruptDataException;
+import io.aitta.common.CorruptDataException;
 
 /** A record in the journal or from another node is corrupt, or has a format that this release does not know. */
 public final class JournalFormatException extends RuntimeException {

@@ -1,5 +1,7 @@
 package io.aitta.storage.journal;
 
+import io.aitta.internals.H2Engine;
+import io.aitta.internals.H2File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -78,10 +80,10 @@ public final class OfflineBinlog implements AutoCloseable {
     private static BinlogReader openH2(Path directory) {
         Path file = H2Database.fileIn(directory);
         try {
-            long newest = ChecksummedFile.newestVersion(file);
+            long newest = H2File.newestVersion(file);
             var connection = H2Database.openReadOnly(directory);
             try {
-                long opened = H2Database.storeOf(connection).getCurrentVersion();
+                long opened = new H2Engine(connection).currentVersion();
                 if (opened < newest) {
                     throw new JournalException("the journal file " + file + " is corrupt: version " + newest
                             + " was written to it, and only version " + opened + " can be read");

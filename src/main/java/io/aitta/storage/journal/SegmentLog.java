@@ -5,10 +5,10 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import com.google.common.io.Closer;
 import com.google.common.util.concurrent.Uninterruptibles;
+import io.aitta.common.CorruptDataException;
 import io.aitta.common.HeapShare;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.DurableFile;
-import io.aitta.storage.rocksdb.CorruptDataException;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.nio.ByteBuffer;

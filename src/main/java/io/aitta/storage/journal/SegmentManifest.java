@@ -1,6 +1,6 @@
 package io.aitta.storage.journal;
 
-import io.aitta.storage.rocksdb.CorruptDataException;
+import io.aitta.common.CorruptDataException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

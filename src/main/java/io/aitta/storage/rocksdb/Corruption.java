@@ -1,6 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.common.base.Throwables;
+import io.aitta.common.CorruptDataException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;

@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.common.CorruptDataException;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.FileDescriptorLimit;
 import io.aitta.config.RocksDbLibrary;

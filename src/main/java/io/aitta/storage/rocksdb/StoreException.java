@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.common.CorruptDataException;
 import io.aitta.kv.RowReader;
 
 /** The disk under the store failed, or data that was read from it is corrupt. */

@@ -22,7 +22,7 @@ import org.h2.store.fs.FilePathWrapper;
  *
  * <p>Other tests cut the power of a real file system ({@link io.aitta.LoopDisk}), but that only drops whole pages which
  * were never written. It cannot tear or reorder the sectors of a write, or stop in the middle of an fsync, and those
- * are the faults that {@link ChecksummedFile} exists for.
+ * are the faults that {@code ChecksummedFile} exists for.
  */
 public final class PowerCutFilePath extends FilePathWrapper {
     static final int SECTOR = 512;

@@ -3,8 +3,8 @@ package io.aitta.storage.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.common.CorruptDataException;
 import io.aitta.storage.journal.SegmentRecord.Kind;
-import io.aitta.storage.rocksdb.CorruptDataException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

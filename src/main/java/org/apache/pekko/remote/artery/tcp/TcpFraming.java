@@ -22,8 +22,9 @@ import scala.collection.immutable.Set;
 /**
  * Splits a connection to the cluster port into Artery's frames, with limits. It replaces Pekko's internal class of the same
  * name by coming first on the class path. That class trusts the announced length of a frame: a negative one makes it loop,
- * and a huge one lets the sender fill the heap. Pekko 1.7 has neither a setting nor a hook for this. Delete this class once
- * Pekko has the fix (apache/pekko#3525). {@code PortFuzzTest} fails if it is not in effect.
+ * and a huge one lets the sender fill the heap. Pekko 1.7.0 has neither a setting nor a hook for this. This class is
+ * packaged in the jar with the classifier {@code pekko-patch}; {@link io.aitta.internals} says what to do at an upgrade.
+ * {@code PortFuzzTest} fails if it is not in effect.
  *
  * <p>A connection starts with a magic number of four bytes, and one byte for the stream. Each frame has a little-endian length of four bytes.
  */

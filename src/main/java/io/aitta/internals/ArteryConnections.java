@@ -1,4 +1,4 @@
-package io.aitta.health;
+package io.aitta.internals;
 
 import java.lang.reflect.Field;
 import java.time.Duration;

@@ -1,4 +1,4 @@
-package io.aitta.storage.journal;
+package io.aitta.internals;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;

@@ -1,4 +1,4 @@
-package io.aitta.health;
+package io.aitta.internals;
 
 import com.typesafe.config.ConfigFactory;
 import io.aitta.Await;

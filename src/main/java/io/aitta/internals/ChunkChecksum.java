@@ -1,4 +1,4 @@
-package io.aitta.storage.journal;
+package io.aitta.internals;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -39,7 +39,7 @@ public final class AittaNode implements AutoCloseable {
     private static final long POLL_MILLIS = 10;
 
     private final Settings settings;
-    private final Node.Ports ports;
+    private final Ports ports;
     private final Thread supervisor;
     /** Completes when everything is closed; with the cause if the node did not stop on request. */
     private final CompletableFuture<Optional<Throwable>> stopped = new CompletableFuture<>();
@@ -250,7 +250,7 @@ public final class AittaNode implements AutoCloseable {
         private final Map<String, String> settings = new LinkedHashMap<>();
 
         private Builder() {
-            Node.Ports.FREE.asSettings().forEach(this::set);
+            Ports.FREE.asSettings().forEach(this::set);
         }
 
         /** Keeps the data in this directory, which is created if necessary and outlives the node. */

@@ -3,46 +3,28 @@ package io.aitta.node;
 import com.google.common.base.Throwables;
 import com.typesafe.config.Config;
 import io.aitta.api.AdmissionControl;
-import io.aitta.api.PekkoHttpClasses;
 import io.aitta.api.PubSub;
-import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
-import io.aitta.api.ScriptRegistry;
 import io.aitta.api.admin.AdminServiceFactory;
 import io.aitta.api.admin.TopologyMessageCache;
-import io.aitta.api.grpc.GrpcServer;
-import io.aitta.api.http.ApiRoute;
-import io.aitta.api.http.DashboardRoutes;
 import io.aitta.api.http.HealthChecks;
-import io.aitta.api.http.HttpGuard;
-import io.aitta.api.http.HttpServer;
-import io.aitta.api.http.HttpService;
-import io.aitta.api.http.LogLevels;
-import io.aitta.api.http.LoopbackGuard;
-import io.aitta.api.http.TokenGuard;
-import io.aitta.api.redis.Cursors;
 import io.aitta.api.redis.KeyspaceEvents;
 import io.aitta.api.redis.RedisServer;
-import io.aitta.api.scan.KeyBrowser;
 import io.aitta.common.HeapShare;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
-import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.DataDirectory;
-import io.aitta.config.ExternalSettings;
 import io.aitta.config.HealthSettings;
-import io.aitta.config.RedisSettings;
 import io.aitta.config.Settings;
-import io.aitta.config.SettingsReport;
-import io.aitta.health.ArteryConnections;
 import io.aitta.health.ClusterEventListener;
 import io.aitta.health.Fault;
 import io.aitta.health.FsyncProbe;
 import io.aitta.health.HealthMonitor;
 import io.aitta.internals.ArteryConnections;
+import io.aitta.internals.LibraryVersions;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
 import io.aitta.metrics.Tracing;
@@ -89,43 +71,29 @@ import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.partition.transport.PeerConnections;
-import io.aitta.partition.watch.ChangeTails;
 import io.aitta.proto.record.v1.MembershipReport;
-import io.aitta.proto.v1.ErrorReason;
-import io.aitta.security.BindAddressValidator;
 import io.aitta.security.Security;
 import io.aitta.storage.journal.Journal;
 import io.aitta.storage.rocksdb.DiskMonitor;
-import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Regions;
-import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
-import io.aitta.topology.rules.RejoinRules;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.Props;
-import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.cluster.typed.Down;
@@ -134,31 +102,6 @@ import org.slf4j.LoggerFactory;
 
 /** Creates and wires the components of a node; {@link Lifecycle} closes them. Each restart uses a new instance. */
 final class Node implements AutoCloseable {
-    /**
-     * The ports of a node; 0 stands for any free port, and for the Redis port of a node that has none.
-     *
-     * @param sentinel absent if the node has no Sentinel port
-     */
-    record Ports(int grpc, int cluster, int replication, int http, int redis, OptionalInt sentinel) {
-        static final Ports FREE = new Ports(0, 0, 0, 0, 0, OptionalInt.of(0));
-
-        Map<String, Object> asSettings() {
-            return Map.of(
-                    "aitta.grpc.port",
-                    grpc,
-                    "aitta.node.cluster-port",
-                    cluster,
-                    "aitta.node.replication-port",
-                    replication,
-                    "aitta.http.port",
-                    http,
-                    "aitta.redis.port",
-                    redis,
-                    "aitta.sentinel.port",
-                    sentinel.isPresent() ? Integer.toString(sentinel.getAsInt()) : "off");
-        }
-    }
-
     /** The sections of the settings that {@link Settings} does not validate. They are read before storage is opened. */
     private record Sections(
             OrchestratorSettings orchestrator,
@@ -178,10 +121,10 @@ final class Node implements AutoCloseable {
         }
     }
 
-    private record ClusterParts(
+    record ClusterParts(
             ClusterFile file, PeerConnections peers, int port, RememberedAddresses addresses, PortProbe probe) {}
 
-    private record RoutingParts(
+    record RoutingParts(
             DataTransport data,
             RequestTransport requests,
             ReplicaEntities entities,
@@ -195,11 +138,8 @@ final class Node implements AutoCloseable {
     private record ReplicaServices(
             ActorRef<ReplicaHost.Command> host, AdmissionControl admission, StorageGauges gauges) {}
 
-    private record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {}
-
     private static final Logger log = LoggerFactory.getLogger(Node.class);
     private static final String SOURCE_HOST = "pekko.remote.artery.advanced.tcp.outbound-client-hostname";
-    private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
 
     /** The delay before each step of the restart after a failover, which lets the node's pending messages go out. */
     private static final Duration FAILOVER_PAUSE = Duration.ofSeconds(1);
@@ -213,19 +153,12 @@ final class Node implements AutoCloseable {
     private ActorSystem<Void> system;
     private volatile String joinProblem = "it is starting";
 
-    /**
-     * True from when the orchestrator tells this node to wait, because it has a new data directory under a known id,
-     * until the node is ready.
-     */
-    private volatile boolean isRejoining;
-
     private final LocalReplicas replicas = new LocalReplicas();
     /** Completed late in the startup. Replicas and the admin API are started before, and chain their calls to it. */
     private final CompletableFuture<OrchestratorClient> orchestrator = new CompletableFuture<>();
 
-    // What the storage contained when the node started; see NodeStorage.hasData and markOrphanedBinlogs.
+    /** Whether the storage had data when the node started; see {@link NodeStorage#hasData}. */
     private boolean hadData;
-    private boolean hasOrphanedBinlogs;
 
     /**
      * The time up to which a continuous backup can restore, as it last reported to this node, in Unix milliseconds; 0
@@ -237,6 +170,7 @@ final class Node implements AutoCloseable {
     private IncomingCalls incomingCalls;
     private TopologyPlacements placements;
     private TopologyView view;
+    private Rejoin rejoin;
     private NodeAgentClient agents;
     private Metrics metrics;
     private Ports ports;
@@ -250,7 +184,7 @@ final class Node implements AutoCloseable {
     /**
      * Starts a node. When this returns, its ports are open. The health checks show whether it can serve.
      *
-     * @throws ConfigException if a setting is invalid, or a port cannot be opened
+     * @throws ConfigException if a setting is invalid, a library's version is unsupported, or a port cannot be opened
      */
     static Node start(Settings settings, DataDirectory directory) {
         return start(settings, directory, storage -> {});
@@ -258,6 +192,9 @@ final class Node implements AutoCloseable {
 
     /** @param preparation see {@link End.Restart} */
     static Node start(Settings settings, DataDirectory directory, Consumer<NodeStorage> preparation) {
+        LibraryVersions.check().ifPresent(problem -> {
+            throw new ConfigException(problem);
+        });
         var limits = settings.limits();
         limits.requireHeap();
         if (limits.isLowered()) {
@@ -288,12 +225,13 @@ final class Node implements AutoCloseable {
         preparation.accept(storage);
         var forcing = Optional.of(forced).filter(recovery -> recovery.isDue(storage));
         hadData = storage.hasData();
-        hasOrphanedBinlogs = storage.markOrphanedBinlogs();
+        boolean hasOrphanedBinlogs = storage.markOrphanedBinlogs();
         if (hasOrphanedBinlogs) {
             replicas.suspend();
         }
         long reserveBytes = reserveOf(sections.health(), storage);
         var cluster = startCluster(sections.health(), security, storage);
+        rejoin = new Rejoin(settings.node(), directory, lifecycle, view, placements, monitor, hasOrphanedBinlogs);
         var routing = startRouting(cluster.peers(), cluster.addresses());
         var context = startTransport(sections, storage, cluster.peers(), routing);
         var retentionBudget = new RetentionBudget(sections.replica().retention(), storage, reserveBytes);
@@ -306,15 +244,7 @@ final class Node implements AutoCloseable {
                 node -> monitor.linkedProcess(node).isPresent(),
                 cluster.addresses().forgotten());
         var servers = openPorts(security, routing, services, failover);
-        ports = new Ports(
-                servers.grpc().address().getPort(),
-                cluster.port(),
-                cluster.peers().port(),
-                servers.http().address().getPort(),
-                servers.redis().map(server -> server.address().getPort()).orElse(0),
-                servers.redis().flatMap(RedisServer::sentinelAddress).stream()
-                        .mapToInt(InetSocketAddress::getPort)
-                        .findAny());
+        ports = servers.ports(cluster.port(), cluster.peers().port());
         registerProbes(sections.health(), storage.journal(), disk);
         joinCluster(cluster, forcing, startFailoverAgent(cluster.file(), storage));
         startOrchestrator(sections.orchestrator(), cluster.file(), routing.router(), services.host());
@@ -323,7 +253,7 @@ final class Node implements AutoCloseable {
         onShutdown(servers);
         view.whenUnsupported().thenAccept(problem -> lifecycle.leave(new End.Rejected(problem)));
         startCorruptionRecovery();
-        opened(view.subscribe(topology -> dropOrphanedBinlogsIfRegistered()));
+        opened(view.subscribe(topology -> rejoin.dropOrphanedBinlogsIfRegistered()));
         logAddresses();
     }
 
@@ -556,90 +486,22 @@ final class Node implements AutoCloseable {
                 security.replaceUsers(topology.users());
             }
         }));
-        var router = parts.router();
-        var messages = parts.messages();
-        var admission = services.admission();
         var slowThreshold = Duration.ofNanos(metrics.slowLog().thresholdNanos());
-        var routing = parts.tables();
         var admin = new AdminServiceFactory(
                         view,
-                        messages,
+                        parts.messages(),
                         monitor,
                         security.protection().access(),
                         agents,
                         slowThreshold,
-                        router,
+                        parts.router(),
                         settings.limits(),
                         OrchestratorSettings.splits(settings.config()),
                         continuousBackupMillis::set)
                 .create(orchestrator, failover);
-        var scripts = new ScriptRegistry(router);
-        var keyBrowser = new KeyBrowser(router, scripts, routing, settings.limits());
-        var settingsReport = new SettingsReport(settings.config());
-        var logLevels = new LogLevels();
-        var bulk = DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER);
-        var changes = new ChangeTails(router, placements, system.dispatchers().lookup(bulk), replicas.heap());
-        var clients = NodeSystem.startForClients(settings.config());
-        opened(() -> NodeSystem.stop(clients));
-        CriticalActors.watchSystem(system, clients);
-        PekkoHttpClasses.initialize();
-        var grpc = await(GrpcServer.open(
-                clients,
-                settings.node().bind(),
-                settings.grpc(),
-                admission,
-                security.protection(),
-                new GrpcServer.Services(
-                        router,
-                        changes,
-                        parts.pubSub().committed(),
-                        scripts,
-                        routing,
-                        admin,
-                        call -> new HttpService(keyBrowser, settingsReport, logLevels, call),
-                        health::isReady,
-                        metrics)));
-        var cursors = new Cursors(self, parts.calls());
-        spawn(cursors.lookups(), Cursors.ACTOR);
-        var forRedis = new RedisServer.NodeServices(
-                self,
-                router,
-                changes,
-                parts.pubSub(),
-                scripts,
-                cursors,
-                admin,
-                routing,
-                admission,
-                metrics,
-                settings.grpc().defaultDeadline(),
-                settings.grpc().idleTimeout());
-        return new Servers(grpc, openRedis(clients, security, forRedis), openHttp(security, admission, grpc));
-    }
-
-    private Optional<RedisServer> openRedis(
-            ActorSystem<Void> clients, Security security, RedisServer.NodeServices node) {
-        return Optional.of(settings.redis())
-                .filter(RedisSettings::enabled)
-                .map(redis -> await(RedisServer.open(
-                        clients, settings.node().bind(), redis, settings.sentinel(), security.protection(), node)));
-    }
-
-    private HttpServer openHttp(Security security, AdmissionControl admission, GrpcServer grpc) {
-        return await(HttpServer.open(
-                system,
-                settings.node().bind(),
-                settings.http(),
-                security.protection().tls(),
-                new HttpServer.Services(
-                        health,
-                        httpGuard(security),
-                        security.protection().audit(),
-                        admission,
-                        new RequestRecorder(metrics),
-                        ApiRoute.all(grpc::call),
-                        settings.grpc().defaultDeadline(),
-                        List.of(metrics.route(), DashboardRoutes.create()))));
+        var backend = new Servers.Backend(
+                self, system, replicas, placements, parts, admin, services.admission(), metrics, health);
+        return Servers.open(settings, security, backend, lifecycle);
     }
 
     private void registerProbes(HealthSettings healthSettings, Journal journal, DiskMonitor disk) {
@@ -649,10 +511,10 @@ final class Node implements AutoCloseable {
         Supplier<Optional<String>> readiness = () -> {
             var problem = probes.readinessProblem()
                     .or(this::releaseProblem)
-                    .or(this::missingReplica)
+                    .or(rejoin::missingReplica)
                     .or(incomingCalls::readinessProblem);
             if (problem.isEmpty()) {
-                isRejoining = false;
+                rejoin.onReady();
             }
             return problem;
         };
@@ -705,58 +567,14 @@ final class Node implements AutoCloseable {
     /** @param forcing present if the node is to force a new cluster */
     private void joinCluster(ClusterParts cluster, Optional<ForcedRecovery> forcing, FailoverAgent failover) {
         boolean waitsForOtherRegions = settings.section("aitta.node").flag("wait-for-other-regions");
-        var listener = new ClusterJoiner.Listener() {
-            @Override
-            public void waits(String why) {
-                joinProblem = why;
-            }
-
-            @Override
-            public void found(NodeId member, String host, int replicationPort) {
-                cluster.peers().introduceTo(member, host, replicationPort);
-            }
-
-            @Override
-            public void mustRestart() {
-                restart("most of the other nodes have formed the cluster elsewhere");
-            }
-
-            @Override
-            public void unreachableFrom(String seed) {
-                rejected(BindAddressValidator.unreachableFrom(settings.node().host(), List.of(seed)));
-            }
-
-            @Override
-            public void rejected(String message) {
-                forcing.ifPresent(ForcedRecovery::disable);
-                lifecycle.leave(new End.Rejected(message));
-            }
-
-            @Override
-            public boolean hasData() {
-                return hadData || placements.isRegistered(self);
-            }
-
-            @Override
-            public void mayForce() {
-                lifecycle.leave(new End.Restart(
-                        "no other node with data has responded, and it forces a new cluster",
-                        storage -> forcing.orElseThrow()
-                                .force(storage, cluster.addresses().contacts())));
-            }
-
-            @Override
-            public boolean adopt(Topology successor) {
-                return failover.adopt(successor);
-            }
-
-            @Override
-            public void mustForgetCluster() {
-                lifecycle.leave(new End.Restart(
-                        "the cluster that it has waited for was replaced by a new one",
-                        storage -> cluster.file().forgetCluster()));
-            }
-        };
+        var listener = new JoinListener(
+                settings.node().host(),
+                lifecycle,
+                cluster,
+                forcing,
+                failover,
+                () -> hadData || placements.isRegistered(self),
+                why -> joinProblem = why);
         spawn(
                 ClusterJoiner.create(
                         self,
@@ -790,7 +608,7 @@ final class Node implements AutoCloseable {
                 system,
                 orchestratorSettings,
                 new Orchestrator.Node(
-                        info(),
+                        ports.nodeInfo(settings, directory),
                         clusterFile,
                         view,
                         monitor,
@@ -798,60 +616,11 @@ final class Node implements AutoCloseable {
                         agents,
                         known -> {
                             placements.clusterChanged(known);
-                            dropOrphanedBinlogsIfRegistered();
+                            rejoin.dropOrphanedBinlogsIfRegistered();
                             host.tell(ReplicaHost.Review.INSTANCE);
                         },
-                        this::onRejoining,
-                        this::onRejected)));
-    }
-
-    private void onRejected(String reason, String message) {
-        boolean rejoins = reason.equals(ErrorReason.NODE_REMOVED.name())
-                && settings.node().rejoinIfRemoved();
-        lifecycle.leave(rejoins ? new End.Removed() : new End.Rejected(message));
-    }
-
-    /**
-     * Restarts the node to drop the binlogs that a former data directory has left in the journal, once the cluster has
-     * accepted the new directory. Until then, the former directory may return and need them. If the new directory would
-     * bootstrap a cluster, the node stops instead, because the old volume may just not be mounted.
-     */
-    private void dropOrphanedBinlogsIfRegistered() {
-        if (!hasOrphanedBinlogs || lifecycle.isStopping()) {
-            return;
-        }
-        if (!placements.isRegistered(self) && !placements.isHeldBy(self, PartitionId.META)) {
-            return;
-        }
-        if (placements.initialVotersOf(PartitionId.META, self).isPresent()) {
-            lifecycle.leave(
-                    new End.Rejected(
-                            "the journal has binlogs of node " + self + ", but the data directory "
-                                    + directory.path()
-                                    + " is new, and no other node has their cluster. If its volume is not mounted,"
-                                    + " mount it: nothing is lost. To begin a new cluster, use an empty aitta.journal.dir or database"));
-        } else {
-            lifecycle.leave(new End.Restart(
-                    "it must drop the binlogs of its former data directory",
-                    storage ->
-                            ReplicaHost.dropAllBinlogs(self, storage.journal().binlogs())));
-        }
-    }
-
-    private void onRejoining(Optional<String> obstacle) {
-        isRejoining |= obstacle.isPresent();
-        obstacle.ifPresentOrElse(
-                why -> monitor.report(new Fault(Fault.Kind.REJOINING, why)),
-                () -> monitor.withdraw(Fault.Kind.REJOINING));
-    }
-
-    /**
-     * The readiness problem of a node that has rejoined with an empty disk and still lacks a replica. It keeps a
-     * rolling restart from stopping the next node while a partition is short of a voter.
-     */
-    private Optional<String> missingReplica() {
-        var awaited = isRejoining ? RejoinRules.awaitedReplica(view.current(), self) : Optional.<PartitionId>empty();
-        return awaited.map(partition -> "the node has rejoined, and waits for its replica of " + partition);
+                        rejoin::onRejoining,
+                        rejoin::onRejected)));
     }
 
     private void handleFaults(HealthSettings limits) {
@@ -939,7 +708,7 @@ final class Node implements AutoCloseable {
                 Cluster.get(system).selfMember().address().hostPort(),
                 HostPort.of(settings.node().host(), ports.http()),
                 ports.redis() == 0 ? "no port" : HostPort.of(settings.node().host(), ports.redis()),
-                sentinelEndpoint().orElse("no port"),
+                ports.sentinelEndpoint(settings.node().host()).orElse("no port"),
                 settings.node().bind());
     }
 
@@ -958,39 +727,12 @@ final class Node implements AutoCloseable {
         return started;
     }
 
-    private HttpGuard httpGuard(Security security) {
-        String host = settings.node().host();
-        var protection = security.protection();
-        if (protection.isOpen()) {
-            var names = Stream.concat(
-                    Stream.of(host, settings.node().bind()), settings.external().map(ExternalSettings::host).stream());
-            return new LoopbackGuard(
-                    names.filter(name -> !name.equals("0.0.0.0") && !name.equals("::"))
-                            .distinct()
-                            .toList(),
-                    security.isInsecure());
-        }
-        return BindAddressValidator.isLoopback(settings.node().bind())
-                ? new TokenGuard(protection.access(), host)
-                : new TokenGuard(protection.access());
-    }
-
     private <T extends AutoCloseable> T opened(T resource) {
         return lifecycle.opened(resource);
     }
 
-    /**
-     * Starts an actor under the user guardian, for actors that other nodes address by name or that live as long as the
-     * node.
-     */
     private <T> ActorRef<T> spawn(Behavior<T> behavior, String name) {
-        String dispatcher = name.equals(ClusterJoiner.NAME) || name.equals(Inviter.NAME)
-                ? "pekko.actor.default-dispatcher"
-                : ReplicaContext.BULK_DISPATCHER;
-        return CriticalActors.watched(
-                system,
-                Adapter.spawn(
-                        system.classicSystem(), behavior, name, Props.empty().withDispatcherFromConfig(dispatcher)));
+        return NodeSystem.spawn(system, behavior, name);
     }
 
     /** Opens the replication port, using the addresses configured for Pekko remoting. */
@@ -1022,36 +764,6 @@ final class Node implements AutoCloseable {
                 disk.needsReopening());
     }
 
-    private NodeInfo info() {
-        var node = settings.node();
-        var info = NodeInfo.unregistered(
-                        self,
-                        directory.identity().incarnation(),
-                        node.host(),
-                        ports.grpc(),
-                        ports.cluster(),
-                        ports.http(),
-                        node.zone(),
-                        node.weight())
-                .withRedisEndpoint(ports.redis() == 0 ? "" : HostPort.of(node.host(), ports.redis()))
-                .withSentinelEndpoint(sentinelEndpoint().orElse(""));
-        // If Redis has an external listener, the ordinary Sentinel port hands out internal addresses, so external
-        // clients get only Sentinel's external listener, if there is one.
-        int sentinel = ports.redis() != 0 && settings.redis().externalListener().isPresent()
-                ? settings.sentinel().externalListener().orElse(0)
-                : ports.sentinel().orElse(0);
-        int redis = ports.redis() == 0 ? 0 : settings.redis().externalListener().orElse(ports.redis());
-        return settings.external()
-                .map(external -> info.withExternal(external.endpoints(ports.grpc(), ports.http(), redis, sentinel)))
-                .orElse(info);
-    }
-
-    private Optional<String> sentinelEndpoint() {
-        return ports.sentinel().stream()
-                .mapToObj(port -> HostPort.of(settings.node().host(), port))
-                .findAny();
-    }
-
     /** The ports that the node has opened. */
     Ports ports() {
         return ports;
@@ -1065,9 +777,7 @@ final class Node implements AutoCloseable {
 
     private void onShutdown(Servers servers) {
         lifecycle.transferOnShutdown(() -> PrimaryTransfer.allOf(self, replicas, monitor, system));
-        lifecycle.closeOnShutdown("gRPC", servers.grpc()::close);
-        servers.redis().ifPresent(server -> lifecycle.closeOnShutdown("Redis", server::close));
-        lifecycle.closeOnShutdown("HTTP", servers.http()::close);
+        servers.closeOnShutdown(lifecycle);
     }
 
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
@@ -1089,18 +799,5 @@ final class Node implements AutoCloseable {
     @Override
     public void close() {
         lifecycle.close();
-    }
-
-    private static <T> T await(CompletionStage<T> stage) {
-        try {
-            return stage.toCompletableFuture()
-                    .orTimeout(START_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
-                    .join();
-        } catch (CompletionException failure) {
-            if (failure.getCause() instanceof RuntimeException cause) {
-                throw cause;
-            }
-            throw failure;
-        }
     }
 }

@@ -9,6 +9,10 @@ import io.aitta.config.ConfigException;
 import io.aitta.config.NodeSettings;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.health.ClusterMembers;
+import io.aitta.orchestrator.ClusterJoiner;
+import io.aitta.orchestrator.Inviter;
+import io.aitta.partition.replica.CriticalActors;
+import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.security.NodeTls;
 import java.net.BindException;
 import java.net.InetAddress;
@@ -20,7 +24,10 @@ import java.util.Optional;
 import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.actor.setup.ActorSystemSetup;
 import org.apache.pekko.actor.setup.Setup;
+import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.remote.artery.tcp.SSLEngineProviderSetup;
 
@@ -95,6 +102,20 @@ final class NodeSystem {
     static ActorSystem<Void> startForClients(Config config) {
         var own = config.getConfig("aitta.client-system").withFallback(config);
         return Adapter.toTyped(org.apache.pekko.actor.ActorSystem.create(NAME + "-clients", own));
+    }
+
+    /**
+     * Starts an actor under the user guardian, for actors that other nodes address by name or that live as long as the
+     * node.
+     */
+    static <T> ActorRef<T> spawn(ActorSystem<Void> system, Behavior<T> behavior, String name) {
+        String dispatcher = name.equals(ClusterJoiner.NAME) || name.equals(Inviter.NAME)
+                ? "pekko.actor.default-dispatcher"
+                : ReplicaContext.BULK_DISPATCHER;
+        return CriticalActors.watched(
+                system,
+                Adapter.spawn(
+                        system.classicSystem(), behavior, name, Props.empty().withDispatcherFromConfig(dispatcher)));
     }
 
     /** Stops an actor system, and waits until it has terminated. */

@@ -12,6 +12,8 @@
  *
  * <ul>
  *   <li>What an unhealthy node does: {@code FaultHandler}.
+ *   <li>What a node does when it joins, or returns with a new data directory: {@code JoinListener}, {@code Rejoin}.
+ *   <li>Which services the ports for clients offer: {@code Servers}.
  *   <li>Whether a node is ready: {@code NodeProbes}.
  *   <li>Whether a node with corrupt data may discard it: {@code RebuildCheck}, {@code CorruptionRecovery}.
  *   <li>When {@code --force-new-cluster} acts, and what it keeps: {@code ForcedRecovery}, {@code ForcedTopology}.

@@ -166,7 +166,7 @@ class AittaNodeTest {
     @Test
     void aStartThatFailsNamesTheTakenPortAndReleasesEverything() throws Exception {
         try (var taken = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
-            for (String key : Node.Ports.FREE.asSettings().keySet()) {
+            for (String key : Ports.FREE.asSettings().keySet()) {
                 String option =
                         "--" + key.replaceFirst("aitta\\.(node\\.)?", "").replace('.', '-');
                 assertThatThrownBy(() -> start(AittaNode.builder().dataDir(dir).set(key, taken.getLocalPort())))

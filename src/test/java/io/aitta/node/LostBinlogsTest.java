@@ -61,7 +61,7 @@ class LostBinlogsTest {
 
     private void start(Map<String, String> settings) throws IOException {
         try (var directory = directory()) {
-            Node.start(Settings.of(settings).with(Node.Ports.FREE.asSettings()), directory)
+            Node.start(Settings.of(settings).with(Ports.FREE.asSettings()), directory)
                     .close();
         }
     }

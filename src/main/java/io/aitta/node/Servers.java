@@ -1,0 +1,196 @@
+package io.aitta.node;
+
+import io.aitta.api.AdmissionControl;
+import io.aitta.api.Call;
+import io.aitta.api.PekkoHttpClasses;
+import io.aitta.api.RequestRecorder;
+import io.aitta.api.ScriptRegistry;
+import io.aitta.api.grpc.GrpcServer;
+import io.aitta.api.http.ApiRoute;
+import io.aitta.api.http.DashboardRoutes;
+import io.aitta.api.http.HealthChecks;
+import io.aitta.api.http.HttpGuard;
+import io.aitta.api.http.HttpServer;
+import io.aitta.api.http.HttpService;
+import io.aitta.api.http.LogLevels;
+import io.aitta.api.http.LoopbackGuard;
+import io.aitta.api.http.TokenGuard;
+import io.aitta.api.redis.Cursors;
+import io.aitta.api.redis.RedisServer;
+import io.aitta.api.scan.KeyBrowser;
+import io.aitta.common.NodeId;
+import io.aitta.config.ConfigException;
+import io.aitta.config.ExternalSettings;
+import io.aitta.config.RedisSettings;
+import io.aitta.config.Settings;
+import io.aitta.config.SettingsReport;
+import io.aitta.metrics.Metrics;
+import io.aitta.partition.replica.CriticalActors;
+import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.watch.ChangeTails;
+import io.aitta.proto.v1.Admin;
+import io.aitta.security.BindAddressValidator;
+import io.aitta.security.Security;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.DispatcherSelector;
+
+/**
+ * The servers through which clients reach a node: gRPC, Redis and HTTP.
+ *
+ * @param redis absent if the node has no Redis port
+ */
+record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
+    /** The running parts of the node that serve the clients' requests. */
+    record Backend(
+            NodeId self,
+            ActorSystem<Void> system,
+            LocalReplicas replicas,
+            TopologyPlacements placements,
+            Node.RoutingParts routing,
+            Function<Call, Admin> admin,
+            AdmissionControl admission,
+            Metrics metrics,
+            HealthChecks health) {}
+
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
+
+    /**
+     * Opens the gRPC, Redis and HTTP ports, in this order.
+     *
+     * @param lifecycle gets the actor system of the gRPC and Redis ports, to stop it when the node is closed
+     * @throws ConfigException if a port cannot be opened
+     */
+    static Servers open(Settings settings, Security security, Backend node, Lifecycle lifecycle) {
+        var system = node.system();
+        var parts = node.routing();
+        var router = parts.router();
+        var scripts = new ScriptRegistry(router);
+        var keyBrowser = new KeyBrowser(router, scripts, parts.tables(), settings.limits());
+        var settingsReport = new SettingsReport(settings.config());
+        var logLevels = new LogLevels();
+        var bulk = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
+        var changes =
+                new ChangeTails(router, node.placements(), bulk, node.replicas().heap());
+        var clients = NodeSystem.startForClients(settings.config());
+        lifecycle.opened(() -> NodeSystem.stop(clients));
+        CriticalActors.watchSystem(system, clients);
+        PekkoHttpClasses.initialize();
+        var grpc = await(GrpcServer.open(
+                clients,
+                settings.node().bind(),
+                settings.grpc(),
+                node.admission(),
+                security.protection(),
+                new GrpcServer.Services(
+                        router,
+                        changes,
+                        parts.pubSub().committed(),
+                        scripts,
+                        parts.tables(),
+                        node.admin(),
+                        call -> new HttpService(keyBrowser, settingsReport, logLevels, call),
+                        node.health()::isReady,
+                        node.metrics())));
+        var cursors = new Cursors(node.self(), parts.calls());
+        NodeSystem.spawn(system, cursors.lookups(), Cursors.ACTOR);
+        var forRedis = new RedisServer.NodeServices(
+                node.self(),
+                router,
+                changes,
+                parts.pubSub(),
+                scripts,
+                cursors,
+                node.admin(),
+                parts.tables(),
+                node.admission(),
+                node.metrics(),
+                settings.grpc().defaultDeadline(),
+                settings.grpc().idleTimeout());
+        return new Servers(
+                grpc, openRedis(settings, security, clients, forRedis), openHttp(settings, security, node, grpc));
+    }
+
+    /** All ports of the node: the ports of these servers, and the two given ports for other nodes. */
+    Ports ports(int clusterPort, int replicationPort) {
+        return new Ports(
+                grpc.address().getPort(),
+                clusterPort,
+                replicationPort,
+                http.address().getPort(),
+                redis.map(server -> server.address().getPort()).orElse(0),
+                redis.flatMap(RedisServer::sentinelAddress).stream()
+                        .mapToInt(InetSocketAddress::getPort)
+                        .findAny());
+    }
+
+    void closeOnShutdown(Lifecycle lifecycle) {
+        lifecycle.closeOnShutdown("gRPC", grpc::close);
+        redis.ifPresent(server -> lifecycle.closeOnShutdown("Redis", server::close));
+        lifecycle.closeOnShutdown("HTTP", http::close);
+    }
+
+    private static Optional<RedisServer> openRedis(
+            Settings settings, Security security, ActorSystem<Void> clients, RedisServer.NodeServices node) {
+        return Optional.of(settings.redis())
+                .filter(RedisSettings::enabled)
+                .map(redis -> await(RedisServer.open(
+                        clients, settings.node().bind(), redis, settings.sentinel(), security.protection(), node)));
+    }
+
+    private static HttpServer openHttp(Settings settings, Security security, Backend node, GrpcServer grpc) {
+        return await(HttpServer.open(
+                node.system(),
+                settings.node().bind(),
+                settings.http(),
+                security.protection().tls(),
+                new HttpServer.Services(
+                        node.health(),
+                        httpGuard(settings, security),
+                        security.protection().audit(),
+                        node.admission(),
+                        new RequestRecorder(node.metrics()),
+                        ApiRoute.all(grpc::call),
+                        settings.grpc().defaultDeadline(),
+                        List.of(node.metrics().route(), DashboardRoutes.create()))));
+    }
+
+    private static HttpGuard httpGuard(Settings settings, Security security) {
+        String host = settings.node().host();
+        var protection = security.protection();
+        if (protection.isOpen()) {
+            var names = Stream.concat(
+                    Stream.of(host, settings.node().bind()), settings.external().map(ExternalSettings::host).stream());
+            return new LoopbackGuard(
+                    names.filter(name -> !name.equals("0.0.0.0") && !name.equals("::"))
+                            .distinct()
+                            .toList(),
+                    security.isInsecure());
+        }
+        return BindAddressValidator.isLoopback(settings.node().bind())
+                ? new TokenGuard(protection.access(), host)
+                : new TokenGuard(protection.access());
+    }
+
+    private static <T> T await(CompletionStage<T> stage) {
+        try {
+            return stage.toCompletableFuture()
+                    .orTimeout(START_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+                    .join();
+        } catch (CompletionException failure) {
+            if (failure.getCause() instanceof RuntimeException cause) {
+                throw cause;
+            }
+            throw failure;
+        }
+    }
+}

@@ -106,8 +106,8 @@ public final class Broadcaster {
     private final CompletableFuture<Void> joined = new CompletableFuture<>();
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
 
-    /** @param listenerProps selects the dispatcher on which the listener runs */
-    public Broadcaster(ActorSystem<?> system, DataTransport network, ClusterHealth health, Props listenerProps) {
+    /** @param dispatcher the configuration path of the dispatcher on which the listener runs */
+    public Broadcaster(ActorSystem<?> system, DataTransport network, ClusterHealth health, String dispatcher) {
         this.self = network.self();
         this.network = network;
         this.health = health;
@@ -120,7 +120,7 @@ public final class Broadcaster {
                 system,
                 receiver(),
                 "broadcast-receiver",
-                MailboxSelector.bounded(MAILBOX_BATCHES).withNext(listenerProps));
+                MailboxSelector.bounded(MAILBOX_BATCHES).withDispatcherFromConfig(dispatcher));
     }
 
     /** Starts receiving messages. Listeners that must not miss a message have to be added before this call. */

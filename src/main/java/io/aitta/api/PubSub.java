@@ -7,7 +7,6 @@ import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.NodeClock;
 import java.util.function.Predicate;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.Props;
 
 /**
  * The parts of a node that implement Redis pub/sub. A node needs them even without a Redis port, because its primaries
@@ -15,17 +14,17 @@ import org.apache.pekko.actor.typed.Props;
  */
 public record PubSub(Broadcaster broadcaster, SubscriberCounts subscribers, CommittedMessages committed) {
     /**
-     * @param listenerProps selects the dispatcher on which messages are delivered
+     * @param dispatcher the configuration path of the dispatcher on which messages are delivered
      * @param isDropped whether a partition's table was dropped
      */
     public static PubSub start(
             ActorSystem<?> system,
             DataTransport network,
             ClusterHealth health,
-            Props listenerProps,
+            String dispatcher,
             NodeClock clock,
             Predicate<PartitionId> isDropped) {
-        var broadcaster = new Broadcaster(system, network, health, listenerProps);
+        var broadcaster = new Broadcaster(system, network, health, dispatcher);
         var subscribers = new SubscriberCounts(network.self(), broadcaster, health, HeapShare.PUB_SUB.bytes() / 4);
         var committed = new CommittedMessages(broadcaster, subscribers, clock, isDropped);
         broadcaster.listen(subscribers);

@@ -335,8 +335,8 @@ final class Node implements AutoCloseable {
                 "partition-router",
                 Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER)));
         requests.start(responses, router::connectionLost);
-        var bulk = DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER);
-        var pubSub = PubSub.start(system, data, monitor, bulk, replicas.clock(), placements::isGone);
+        var pubSub = PubSub.start(
+                system, data, monitor, ReplicaContext.BULK_DISPATCHER, replicas.clock(), placements::isGone);
         replicas.handlePublicationsWith(pubSub.committed());
         return new RoutingParts(
                 data, requests, entities, calls, bulkReads, router, messages, new Routing(messages), pubSub);

@@ -20,7 +20,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.apache.pekko.actor.typed.Props;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -40,7 +39,7 @@ class BroadcasterTest {
     private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.parseString("pekko.actor.provider = local"));
     private final FakeHealth health = new FakeHealth().with("n1", NodeState.UP).with("n2", NodeState.UP);
     private final FakeTransport network = new FakeTransport(new NodeId("n1"), 7);
-    private final Broadcaster broadcaster = new Broadcaster(kit.system(), network, health, Props.empty());
+    private final Broadcaster broadcaster = new Broadcaster(kit.system(), network, health, "pekko.actor.default-dispatcher");
     private final BlockingQueue<DataMessage> sent = new LinkedBlockingQueue<>();
     private final List<String> heard = new CopyOnWriteArrayList<>();
 

@@ -26,7 +26,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.apache.pekko.actor.typed.Props;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -56,7 +55,7 @@ class CommittedMessagesTest {
         }
 
         void start() {
-            pubSub = PubSub.start(kit.system(), network, health, Props.empty(), new NodeClock(), id -> false);
+            pubSub = PubSub.start(kit.system(), network, health, "pekko.actor.default-dispatcher", new NodeClock(), id -> false);
             pubSub.broadcaster().listen(message -> {
                 if (message.hasPublication()) {
                     heard.add(message.getPublication().getChannel().toStringUtf8());

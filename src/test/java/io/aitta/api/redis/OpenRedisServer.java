@@ -25,7 +25,6 @@ import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.Props;
 
 /** A real port with partitions in memory behind it. */
 final class OpenRedisServer implements AutoCloseable {
@@ -41,7 +40,7 @@ final class OpenRedisServer implements AutoCloseable {
             system,
             new FakeTransport(new NodeId("n1"), 1),
             FakeHealth.where(node -> true),
-            Props.empty(),
+            "pekko.actor.default-dispatcher",
             new NodeClock(),
             partition -> false);
     final RedisServer server;

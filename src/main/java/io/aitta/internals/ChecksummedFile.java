@@ -39,7 +39,9 @@ import org.slf4j.LoggerFactory;
  * <p>Thread-safe. Reads can run during a write.
  */
 final class ChecksummedFile extends FileBaseDefault {
-    private static final Logger LOG = LoggerFactory.getLogger(ChecksummedFile.class);
+    /** Named after the journal, so that the log level of the journal applies to its file too. */
+    private static final Logger LOG = LoggerFactory.getLogger("io.aitta.storage.journal.ChecksummedFile");
+
     private static final int SCAN_BYTES = 1 << 20;
 
     private final String name;

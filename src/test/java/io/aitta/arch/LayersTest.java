@@ -48,7 +48,7 @@ class LayersTest {
             Map.entry("security", "config"),
             Map.entry("health", "topology internals"),
             Map.entry("storage", "raft kv config metrics internals"),
-            Map.entry("partition", "raft kv topology config metrics security health storage"),
+            Map.entry("partition", "raft kv topology config metrics security health storage internals"),
             Map.entry("orchestrator", "raft kv topology config health partition"),
             Map.entry("api", "raft kv topology config metrics security health storage partition orchestrator internals"),
             Map.entry(
@@ -135,7 +135,8 @@ class LayersTest {
                                 .isPresent());
         return noClasses()
                 .that()
-                .resideOutsideOfPackage("io.aitta.internals")
+                // Pekko gRPC generates the classes in io.grpc.
+                .resideOutsideOfPackages("io.aitta.internals", "io.grpc..")
                 .and()
                 .haveNameNotMatching("org\\.apache\\.pekko\\.remote\\.artery\\.tcp\\.TcpFraming(\\$.*)?")
                 .should()

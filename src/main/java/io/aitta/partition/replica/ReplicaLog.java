@@ -4,6 +4,7 @@ import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
+import io.aitta.internals.EventSourcing;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Effect.ReadLog;
@@ -230,7 +231,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
      */
     @Override
     public Behavior<Command> apply(TypedActorContext<Command> actor) {
-        return (Behavior<Command>) createEventSourcedBehavior().withEventPublishing(false);
+        return EventSourcing.withoutEventPublishing(this);
     }
 
     @Override

@@ -96,7 +96,7 @@ class BroadcasterTest {
     }
 
     @Test
-    void aNodeThatWasAwayHearsOfTheGapWithoutAFurtherPublication() throws InterruptedException {
+    void aReconnectedNodeLearnsOfTheGapWithoutAFurtherPublication() throws InterruptedException {
         health.with("n2", NodeState.UNREACHABLE);
         broadcaster.send(MESSAGE).join();
         assertThat(nextBatch().getPublished()).isZero();

@@ -88,7 +88,7 @@ class CommittedMessagesTest {
     }
 
     @Test
-    void aNewPrimarySendsWhatTheOldOneHasCommittedButNotSent() {
+    void aNewPrimarySendsCommittedMessagesThatTheOldPrimaryDidNotSend() {
         second.apply(publishing(1, "a"), false);
         second.apply(publishing(2, "b"), false);
         var delivered = first.pubSub.committed().delivered(PARTITION, 2);
@@ -102,7 +102,7 @@ class CommittedMessagesTest {
     }
 
     @Test
-    void whatBothPrimariesSendArrivesOnce() {
+    void aMessageThatBothPrimariesSendArrivesOnce() {
         for (int i = 1; i <= 100; i++) {
             first.apply(publishing(i, "m" + i), true);
             second.apply(publishing(i, "m" + i), true);
@@ -157,7 +157,7 @@ class CommittedMessagesTest {
     }
 
     @Test
-    void withoutMemoryForANameEveryChannelHasASubscriberUntilItHasGone() {
+    void everyChannelCountsAsSubscribedWhileAChannelNameDoesNotFitInMemory() {
         var counts = new SubscriberCounts(new NodeId("n1"), first.pubSub.broadcaster(), health, 0);
         counts.receive(change(1));
         assertThat(counts.count("orders", message("weather"))).isEqualTo(1);

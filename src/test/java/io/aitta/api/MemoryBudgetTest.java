@@ -19,7 +19,7 @@ class MemoryBudgetTest {
     }
 
     @Test
-    void theLargestConsumerIsEvictedWhoeverExceedsTheBudget() {
+    void theLargestConsumerIsEvictedWhicheverConsumerExceedsTheBudget() {
         var medium = client(24 * MIB);
         var large = client(40 * MIB);
         assertThat(budget.evictions()).isZero();
@@ -70,7 +70,7 @@ class MemoryBudgetTest {
     }
 
     @Test
-    void aCrowdOfUnauthenticatedConnectionsEvictsItsOldestAndNoClient() {
+    void aFloodOfUnauthenticatedConnectionsEvictsOnlyItsOwnOldestConnections() {
         var client = client(30 * MIB);
 
         var crowd = IntStream.range(0, 2000)
@@ -123,7 +123,7 @@ class MemoryBudgetTest {
     }
 
     @Test
-    void aFullBudgetLeavesAPipelineOneRequestAtATime() {
+    void aFullBudgetLimitsAPipelineToOneRequestAtATime() {
         var window = new PipelineWindow(budget, OpenServer.LIMITS);
         assertThat(window.isOpen(1, MIB)).isTrue();
 

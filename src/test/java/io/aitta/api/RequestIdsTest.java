@@ -16,7 +16,7 @@ class RequestIdsTest {
     }
 
     @Test
-    void the_trace_is_read_from_traceparent() {
+    void theTraceIsReadFromTraceparent() {
         assertThat(of("traceparent", GOOD).traceId()).isEqualTo("0af7651916cd43dd8448eb211c80319c");
         assertThat(of("traceparent", "01" + GOOD.substring(2) + "-more").traceId())
                 .as("of a later version")
@@ -37,12 +37,12 @@ class RequestIdsTest {
                 "00_0af7651916cd43dd8448eb211c80319c_b7ad6b7169203331_01",
                 "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01-more"
             })
-    void a_malformed_traceparent_is_ignored(String value) {
+    void aMalformedTraceparentIsIgnored(String value) {
         assertThat(of("traceparent", value).traceparent()).isNull();
     }
 
     @Test
-    void an_id_is_short_and_plain() {
+    void anIdIsShortAndPlain() {
         assertThat(of("x-request-id", "a-B_9.z:1").requestId()).isEqualTo("a-B_9.z:1");
         assertThat(of("x-request-id", "x".repeat(65)).requestId()).isNull();
         assertThat(of("x-request-id", "two words").requestId()).isNull();

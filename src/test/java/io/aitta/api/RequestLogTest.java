@@ -85,7 +85,7 @@ class RequestLogTest {
     }
 
     @Test
-    void a_failed_request_is_logged_as_one_line_with_its_id_and_trace() {
+    void aFailedRequestIsLoggedAsOneLineWithItsIdAndTrace() {
         rejectWrites();
         var rejection =
                 rejected(() -> kv("x-request-id", "order-7", "traceparent", "00-" + TRACE + "-b7ad6b7169203331-01")
@@ -111,7 +111,7 @@ class RequestLogTest {
     }
 
     @Test
-    void a_request_without_an_id_gets_one_that_is_returned_to_the_client() {
+    void aRequestWithoutAnIdGetsAnIdThatIsReturnedToTheClient() {
         var rejection = rejected(() -> kv().get(get("k").setTable("nosuch").build()));
         rejection.with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
         String id = OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataOrThrow("request_id");
@@ -121,7 +121,7 @@ class RequestLogTest {
     }
 
     @Test
-    void ids_and_traces_that_are_unsafe_to_log_are_ignored() {
+    void idsAndTracesThatAreUnsafeToLogAreIgnored() {
         rejectWrites();
         rejected(() -> kv("x-request-id", "no spaces, please", "traceparent", "00-zz-01")
                 .set(set("k", "v").build()));
@@ -129,7 +129,7 @@ class RequestLogTest {
     }
 
     @Test
-    void neither_values_nor_tokens_are_logged_at_any_level() throws Exception {
+    void neitherValuesNorTokensAreLoggedAtAnyLevel() throws Exception {
         kv("authorization", "Bearer " + TOKEN).set(set("k", VALUE).build());
         rejectWrites();
         rejected(
@@ -180,7 +180,7 @@ class RequestLogTest {
     }
 
     @Test
-    void calls_of_a_session_are_logged_too() throws Exception {
+    void callsOfASessionAreLoggedToo() throws Exception {
         rejectWrites();
         var error = pipelined(
                         PipelineCall.newBuilder().setId(9).setSet(set("k", "v")).build())
@@ -196,7 +196,7 @@ class RequestLogTest {
     }
 
     @Test
-    void errors_above_the_rate_limit_are_only_counted() {
+    void errorsAboveTheRateLimitAreOnlyCounted() {
         var few = new ErrorLog(2);
         var call = TestCalls.within(java.time.Duration.ofSeconds(1));
         var problem = ApiException.of(ErrorReason.OVERLOADED, "later");
@@ -207,7 +207,7 @@ class RequestLogTest {
     }
 
     @Test
-    void a_slow_write_is_recorded_with_its_key_and_stage_durations() {
+    void aSlowWriteIsRecordedWithItsKeyAndStageDurations() {
         var stages = new WriteStages(1, 2, 3, 4);
         var done = Outcome.newBuilder()
                 .setSet(SetResponse.newBuilder().setVersion(5))
@@ -231,7 +231,7 @@ class RequestLogTest {
     }
 
     @Test
-    void a_fast_request_is_not_recorded() {
+    void aFastRequestIsNotRecorded() {
         String id;
         long nanos;
         int sent = 0;

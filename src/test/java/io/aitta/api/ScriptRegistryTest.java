@@ -58,7 +58,7 @@ class ScriptRegistryTest {
     }
 
     @Test
-    void aTokenCannotEvictTheScriptsOfAnother() {
+    void aTokenCannotEvictTheScriptsOfAnotherToken() {
         here.load(SOURCE).join();
         for (int i = 0; i < 34; i++) {
             onNewNode("other")
@@ -69,7 +69,7 @@ class ScriptRegistryTest {
     }
 
     @Test
-    void aTokenCannotUseUpTheLoadRateOfAnother() {
+    void aTokenCannotUseUpTheScriptLoadRateOfAnotherToken() {
         var node = new ScriptRegistry(partitions);
         var large = ByteString.copyFromUtf8(" ".repeat(500_000));
         assertThatThrownBy(() ->

@@ -142,7 +142,7 @@ class SplitClientsTest extends SingleNodeFixture {
     }
 
     @Test
-    void sessionsGoWithTheKeys() {
+    void sessionsMoveWithTheKeysInASplit() {
         var kv = KvGrpc.newBlockingStub(channel);
         var increment = Requests.increment("a", 1).setTable("t");
         increment

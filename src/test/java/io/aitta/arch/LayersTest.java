@@ -242,7 +242,7 @@ class LayersTest {
 
     /** The packages that serve requests, watchers and other nodes use the replicas. The replicas do not use them. */
     @Test
-    void replicasDoNotKnowWhoUsesThem() {
+    void replicasDoNotDependOnTheirCallers() {
         layeredArchitecture()
                 .consideringOnlyDependenciesInLayers()
                 .layer("routing")
@@ -377,7 +377,7 @@ class LayersTest {
     }
 
     @Test
-    void thePartsOfALayerAreUsedOnlyWhereTheyBelong() {
+    void theInternalsOfALayerAreUsedOnlyWhereTheyAreAllowed() {
         onlyUsedBy("api.redis..", "node");
         onlyUsedBy("api.http..", "node");
         onlyUsedBy("api.admin..", "node");

@@ -76,7 +76,7 @@ class ProtoStyleTest {
     }
 
     @Test
-    void theApiKeepsToTheStyleGuide() throws Exception {
+    void theApiFollowsTheStyleGuide() throws Exception {
         var result = buf("lint", current.toString());
         assertThat(result.status()).as(result.output()).isZero();
     }

@@ -104,7 +104,7 @@ class AnythingTypedTest {
     private Path directory;
 
     @Test
-    void endsWithASentence() throws Exception {
+    void noCommandLinePrintsAStackTrace() throws Exception {
         var files = files();
         var commands = new ArrayList<CommandSpec>();
         try (var cli = new Cli(IoStreams.ofProcess())) {

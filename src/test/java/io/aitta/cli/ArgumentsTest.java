@@ -18,7 +18,7 @@ class ArgumentsTest extends SingleNodeFixture {
     private final Shell shell = new Shell(endpoints());
 
     @Test
-    void aNameOfAFileAfterAnAtSignIsNotThatFile(@TempDir Path directory) throws Exception {
+    void anArgumentThatBeginsWithAnAtSignIsNotReadAsAFile(@TempDir Path directory) throws Exception {
         String at = "@" + Files.writeString(directory.resolve("alice"), "--ttl\n1s\nhidden\n");
         shell.run("set", "handle", at).prints("OK\n");
         shell.run("get", "handle").prints(at + "\n");
@@ -53,20 +53,20 @@ class ArgumentsTest extends SingleNodeFixture {
                 "--ttl",
                 "-h"
             })
-    void aValueIsStoredAsItIs(String value) {
+    void aValueIsStoredUnchanged(String value) {
         shell.run("set", "--", "a", value).prints("OK\n");
         shell.run("get", "a").prints(value + "\n");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "@x", "-x", "-temp", "--ttl", "-h"})
-    void whatComesAfterAnOptionIsItsValue(String value) {
+    void theArgumentAfterAnOptionIsAlwaysItsValue(String value) {
         shell.run("set", "--", "a", value);
         shell.run("del", "a", "--if-value", value).prints("removed 1 of 1\n");
     }
 
     @Test
-    void aValueThatBeginsAsAnOptionDoesNotChooseATable() {
+    void aValueThatLooksLikeAnOptionDoesNotSelectATable() {
         shell.run("table", "create", "emp");
         shell.run("-t", "emp", "set", "a", "1");
         shell.run("del", "a", "-temp").fails(2, "");
@@ -76,7 +76,7 @@ class ArgumentsTest extends SingleNodeFixture {
     }
 
     @Test
-    void bytesThatAreNoTextAreRejectedAndNotReplaced() {
+    void bytesThatAreNotTextAreRejectedInsteadOfReplaced() {
         byte[] line = "set a \u00e9\n".getBytes(StandardCharsets.ISO_8859_1);
         var result = shell.withInput(line).prompt();
         assertThat(result.status()).isEqualTo(2);

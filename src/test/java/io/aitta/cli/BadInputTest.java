@@ -189,7 +189,7 @@ class BadInputTest {
 
     @ParameterizedTest(name = "aitta {0}")
     @MethodSource("wrongLines")
-    void isExitCode2AndOneSentenceThatHelps(String line, String message) {
+    void badInputExitsWith2AndAOneLineMessage(String line, String message) {
         var result = shell.run(ShellWords.split(line).toArray(String[]::new));
         assertThat(result.err()).contains(message);
         assertThat(result.err().lines()).hasSize(1);

@@ -39,7 +39,7 @@ class CommandCompleterTest {
     }
 
     @Test
-    void commandsAreOfferedWithWhatTheyDo() {
+    void commandsAreOfferedWithTheirDescriptions() {
         assertThat(offered("")).contains("get", "scan", "table", "use", "exit").doesNotContain("serve", "repl");
         assertThat(candidates(""))
                 .filteredOn(c -> c.value().equals("get"))
@@ -61,7 +61,7 @@ class CommandCompleterTest {
     }
 
     @Test
-    void theWordsThatAnOptionTakesAreOffered() {
+    void theValuesOfAnOptionAreOffered() {
         assertThat(offered("get a --consistency ")).containsExactly("strong", "session", "eventual", "default");
         assertThat(offered("set a 1 --ack ")).containsExactly("quorum", "fast");
         assertThat(offered("table create t --default-consistency ")).containsExactly("strong", "session", "eventual");
@@ -71,7 +71,7 @@ class CommandCompleterTest {
     }
 
     @Test
-    void tablesAreOfferedWhereOneIsMeant() {
+    void tableNamesAreOfferedWhereATableIsExpected() {
         assertThat(offered("use ")).as("nothing is known yet, and nobody waits").isEmpty();
         asked.get(0).complete(List.of("default", "orders"));
         for (String line : List.of("use ", "-t ", "get a --table ", "table drop ", "table alter ", "partition list ")) {
@@ -82,7 +82,7 @@ class CommandCompleterTest {
     }
 
     @Test
-    void nodesAreOfferedWhereOneIsMeant() {
+    void nodeIdsAreOfferedWhereANodeIsExpected() {
         assertThat(offered("node ")).contains("list", "drain", "set-weight", "replace");
         for (String line : List.of(
                 "node describe ",
@@ -115,7 +115,7 @@ class CommandCompleterTest {
     }
 
     @Test
-    void tablesAreAskedForAgainOnceTheyAreOld() {
+    void staleTableNamesAreFetchedAgain() {
         tables.known();
         tables.known();
         assertThat(asked).as("one at a time").hasSize(1);

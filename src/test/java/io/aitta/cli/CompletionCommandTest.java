@@ -33,14 +33,14 @@ class CompletionCommandTest {
 
     @Test
     @Tag("slow")
-    void bashCanReadIt() throws Exception {
+    void theScriptIsValidBash() throws Exception {
         assertThat(bash("-n", script.toString())).isEmpty();
         assertThat(bash("-c", "source " + script + " && complete -p aitta")).contains("-F _complete_aitta aitta");
     }
 
     @Test
     @Tag("slow")
-    void commandsSubcommandsOptionsAndTheirWordsAreCompleted() throws Exception {
+    void commandsSubcommandsOptionsAndOptionValuesAreCompleted() throws Exception {
         assertThat(completed("aitta", "mg")).containsExactly("mget");
         assertThat(completed("aitta", "table", "")).contains("create", "alter", "list", "describe", "drop");
         assertThat(completed("aitta", "set", "--if-")).contains("--if-absent", "--if-present", "--if-version");
@@ -48,7 +48,7 @@ class CompletionCommandTest {
     }
 
     @Test
-    void zshGetsAScriptThatKnowsIt() {
+    void theScriptForZshEnablesBashCompletion() {
         assertThat(new Shell("127.0.0.1:1").run("completion", "zsh").out()).contains("ZSH_VERSION", "bashcompinit");
     }
 

@@ -52,7 +52,7 @@ class HelpTest {
 
     @ParameterizedTest
     @MethodSource("commands")
-    void saysWhatTheCommandDoesInOneLineAndItsOptionsInSentences(CommandLine command) {
+    void everyCommandHasAOneLineSummaryAndOptionsDescribedInSentences(CommandLine command) {
         String[] description = command.getCommandSpec().usageMessage().description();
         assertThat(description).isNotEmpty();
         assertThat(description[0]).matches("[A-Z].*\\.").hasSizeLessThan(100);
@@ -64,14 +64,14 @@ class HelpTest {
 
     @ParameterizedTest
     @MethodSource("commands")
-    void saysWhatItsJsonIs(CommandLine command) {
+    void everyCommandWithJsonOutputDocumentsIt(CommandLine command) {
         assertThat(command.getUsageMessage().contains("\nJSON: "))
                 .isEqualTo(!WITHOUT_JSON.contains(command.getCommandName()));
     }
 
     @ParameterizedTest
     @MethodSource("commands")
-    void hasExamplesThatAreRight(CommandLine command) {
+    void everyCommandHasExamplesThatParse(CommandLine command) {
         List<String> lines = examples(command);
         assertThat(lines).isNotEmpty();
         for (String line : lines) {

@@ -51,7 +51,7 @@ class LauncherTest {
     }
 
     @Test
-    void buildsOnceThenPassesArgumentsUnchangedAndGivesTheExitCode() throws Exception {
+    void theLauncherBuildsOnceAndPassesArgumentsAndExitCodeThrough() throws Exception {
         Result first = run(Map.of(), "set", "a key", "*");
         assertThat(first.text).contains("aitta: building, once", "mvn: -q -B -Dstyle.color=never -DskipTests package");
         Result second = run(Map.of(), "set", "a key", "*", "");
@@ -100,7 +100,7 @@ class LauncherTest {
     }
 
     @Test
-    void inADistributionItFindsEverythingBuilt() throws Exception {
+    void theLauncherBuildsNothingInADistribution() throws Exception {
         Path root = Files.createDirectories(dir.resolve("aitta 1"));
         Path script = root.resolve("bin/aitta");
         Files.createDirectories(script.getParent());
@@ -135,7 +135,7 @@ class LauncherTest {
     }
 
     @Test
-    void aNodeGetsNoHeapRatioThatCouldContradictOneOfTheUser() throws Exception {
+    void aNodeGetsNoHeapRatioThatCouldContradictTheUsersOptions() throws Exception {
         assertThat(run(Map.of(), "serve").text).contains("java: -XX:MinHeapFreeRatio=80\n");
         assertThat(run(Map.of("AITTA_JAVA_OPTS", "-XX:MaxHeapFreeRatio=70"), "serve").text)
                 .contains("java: -XX:MaxHeapFreeRatio=70\n")
@@ -172,7 +172,7 @@ class LauncherTest {
     }
 
     @Test
-    void whatIsMissingIsNamed() throws Exception {
+    void aMissingJdkOrAFailedBuildIsReported() throws Exception {
         Result old = run(Map.of("FAKE_VERSION", "11.0.2"), "get");
         assertThat(old.text).contains("is version 11; Aitta needs 17 or newer");
         assertThat(old.status).isEqualTo(3);

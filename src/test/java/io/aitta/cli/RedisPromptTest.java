@@ -5,7 +5,7 @@ import org.junit.jupiter.api.Test;
 
 class RedisPromptTest extends SingleNodeFixture {
     @Test
-    void redisCommandsWorkBesideAittas() {
+    void redisCommandsWorkBesideAittaCommands() {
         new Shell(endpoints())
                 .withInput("hset h f 'a b'\nkeys *\nMULTI\nhgetall h\nEXEC\nSET k v\nGET k\nget k\nGET missing\n")
                 .prompt()

@@ -46,7 +46,7 @@ class ReplLoopTest extends SingleNodeFixture {
     }
 
     @Test
-    void aFailingCommandDoesNotStopThePromptAndTheLastOneGivesTheStatus() {
+    void aFailingCommandDoesNotStopThePrompt() {
         var fine = shell.withInput("get nosuch\nfrobnicate\nset a 'open\nset a 1\n")
                 .prompt();
         assertThat(fine.status()).isZero();
@@ -77,26 +77,26 @@ class ReplLoopTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatOneLineSaysDoesNotHoldForTheNext() {
+    void theOptionsOfOneLineDoNotApplyToTheNextLine() {
         var result = shell.withInput("set a 1\nget a -o json\nget a\n").prompt();
         assertThat(result.out()).endsWith("}\n1\n");
     }
 
     @Test
-    void theCommandsThatFollowAreNotTakenForAValue() {
+    void laterCommandsOnStdinAreNotReadAsAValue() {
         var result = shell.withInput("set a -\nget a\n").prompt();
         assertThat(result.err()).contains("'-' would read the commands that follow; use --file or --hex here");
         assertThat(result.status()).isEqualTo(1);
     }
 
     @Test
-    void nodesAreNotStartedFromWithin() {
+    void nodesCannotBeStartedFromThePrompt() {
         assertThat(shell.withInput("quickstart\n").prompt().err()).contains("unknown command 'quickstart'");
         assertThat(shell.withInput("serve\n").prompt().status()).isEqualTo(2);
     }
 
     @Test
-    void useChoosesTheTableThatKeysBelongTo() {
+    void useSelectsTheTableForLaterCommands() {
         var result = shell.withInput(
                         """
                 table create orders
@@ -132,7 +132,7 @@ class ReplLoopTest extends SingleNodeFixture {
     }
 
     @Test
-    void atATerminalThePromptShowsTheTableAndLinesAreKept(@TempDir Path home) throws Exception {
+    void aTerminalGetsAPromptWithTheTableAndALineHistory(@TempDir Path home) throws Exception {
         shell.run("table", "create", "orders");
         var screen = new ByteArrayOutputStream();
         var responses = new ByteArrayOutputStream();
@@ -161,7 +161,7 @@ class ReplLoopTest extends SingleNodeFixture {
     }
 
     @Test
-    void coloursAreForTerminalsThatWantThem() {
+    void colorsAreUsedOnlyOnTerminalsThatAllowThem() {
         assertThat(io(true, Map.of()).colours()).isTrue();
         assertThat(io(true, Map.of("NO_COLOR", "1")).colours()).isFalse();
         assertThat(io(true, Map.of("NO_COLOR", "")).colours()).isTrue();

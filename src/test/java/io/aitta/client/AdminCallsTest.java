@@ -121,7 +121,7 @@ class AdminCallsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aRejectionSaysWhy() {
+    void aRejectionHasItsReason() {
         var request = GetTopologyRequest.newBuilder().setEpoch(epoch() + 99).build();
         assertThatThrownBy(() -> client.admin().getTopology(request))
                 .isInstanceOfSatisfying(Rejected.class, rejected -> assertThat(rejected.reason())
@@ -129,7 +129,7 @@ class AdminCallsTest extends SingleNodeFixture {
     }
 
     @Test
-    void theDeadlineOfAStubCounts() {
+    void theDeadlineOfAStubApplies() {
         proxy.kill(0);
         var hasty = client.admin().withDeadlineAfter(200, TimeUnit.MILLISECONDS);
         assertThatThrownBy(() -> hasty.listNodes(ListNodesRequest.getDefaultInstance()))

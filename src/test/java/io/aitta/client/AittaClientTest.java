@@ -59,7 +59,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatWasSetIsReadUntilItIsDeleted() {
+    void aValueThatWasSetIsReadUntilItIsDeleted() {
         long version = table.set(utf8("a"), utf8("1")).await();
         assertThat(table.get(utf8("a")).await()).contains(new VersionedValue(utf8("1"), version));
         assertThat(table.delete(utf8("a")).await()).isTrue();
@@ -68,7 +68,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void aWriteWhoseReplyWasLostIsSentAgainUnderTheSameSequenceAndHappensOnce() {
+    void aWriteWhoseResponseWasLostIsRetriedAndAppliedOnce() {
         restartVersions();
         proxy.loseNextResponse();
         long version = table.set(utf8("a"), utf8("1")).await();
@@ -124,7 +124,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void aWriteInDoubtIsNotMovedToANewSession() {
+    void aWriteWithAnUnknownOutcomeIsNotMovedToANewSession() {
         proxy.loseNextResponse();
         proxy.rejectNext(Status.Code.FAILED_PRECONDITION, "SESSION_EXPIRED", "the session is forgotten");
         assertThatThrownBy(() -> table.set(utf8("a"), utf8("1")).await()).isInstanceOf(OutcomeUnknown.class);
@@ -205,7 +205,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void afterALostReplyARejectionDoesNotMeanThatNothingHappened() {
+    void aRejectionAfterALostResponseIsNotReportedAsNotApplied() {
         proxy.loseNextResponse();
         rejectFromNowOn();
         var withLongDeadline = client.table("default").withDeadline(LONG);
@@ -215,7 +215,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void withNobodyListeningNothingHappened() throws Exception {
+    void aWriteFailsAsUnavailableIfNoNodeIsListening() throws Exception {
         try (var lonely = AittaClient.builder()
                 .endpoints("127.0.0.1:" + freePort())
                 .deadline(SHORT)
@@ -238,7 +238,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void withoutBudgetNothingIsTriedTwice() {
+    void noCallIsRetriedWithoutARetryBudget() {
         proxy.rejectNext(Status.Code.UNAVAILABLE, "NO_QUORUM", "too few voters");
         try (var frugal = AittaClient.builder()
                 .endpoints(proxy.endpoints())
@@ -266,7 +266,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void onlyKeysThatCouldNotBeReadAreAskedForAgain() {
+    void onlyKeysThatCouldNotBeReadAreRequestedAgain() {
         restartVersions();
         table.set(utf8("b"), utf8("2")).await();
         proxy.failEntriesOfNext(KeyError.Kind.KIND_UNAVAILABLE, "NO_PRIMARY", 1);
@@ -290,7 +290,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void aRetryOfManyWritesSendsTheSameUnderTheSameSequenceAndWhatWasDoneStaysDone() {
+    void aRetryOfManyWritesKeepsItsSequenceAndAppliesEachWriteOnce() {
         restartVersions();
         proxy.failEntriesOfNext(KeyError.Kind.KIND_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN", 0);
         var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")), Map.entry(utf8("b"), utf8("2"))))
@@ -324,7 +324,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void anEntryInDoubtIsNotMovedToANewSession() {
+    void anEntryWithAnUnknownOutcomeIsNotMovedToANewSession() {
         proxy.failEntriesOfNext(KeyError.Kind.KIND_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN", 0);
         proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "SESSION_EXPIRED", 0);
         var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")))).await();
@@ -374,7 +374,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void anEntryInDoubtStaysInDoubtWhenLaterTriesAreRejected() {
+    void anEntrysOutcomeStaysUnknownWhenLaterAttemptsAreRejected() {
         proxy.failEntriesOfNext(KeyError.Kind.KIND_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN", 0);
         for (int i = 0; i < 50; i++) {
             proxy.failEntriesOfNext(KeyError.Kind.KIND_UNAVAILABLE, "NO_QUORUM", 0);
@@ -385,7 +385,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void tablesAreMadeListedDescribedAndDropped() {
+    void tablesAreCreatedListedDescribedAndDropped() {
         var admin = aitta.client().admin();
         var made = admin.createTable(
                 CreateTableRequest.newBuilder().setName("t").setPartitions(8).build());
@@ -434,7 +434,7 @@ class AittaClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void aNewSessionBeginsNoEarlierThanTheStoreSays() {
+    void aNewSessionBeginsNoEarlierThanTheStoreRequires() {
         long later = System.currentTimeMillis() + 30_000;
         proxy.rejectNext(
                 Status.Code.FAILED_PRECONDITION,

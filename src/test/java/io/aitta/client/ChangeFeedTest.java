@@ -71,7 +71,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void writes_after_the_watch_has_started_are_delivered() throws Exception {
+    void writesAfterTheWatchHasStartedAreDelivered() throws Exception {
         try (var feed = watch(WatchTarget.table())) {
             table.set(bytes("a"), bytes("1")).await();
             table.set(bytes("b"), bytes("2")).await();
@@ -84,7 +84,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void a_watch_of_a_key_delivers_the_changes_of_that_key() throws Exception {
+    void aWatchOfAKeyDeliversTheChangesOfThatKey() throws Exception {
         try (var feed = watch(WatchTarget.key(bytes("b")))) {
             set("a", "1");
             set("b", "2");
@@ -93,7 +93,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void despite_broken_connections_every_change_is_delivered_in_order_per_key() throws Exception {
+    void despiteBrokenConnectionsEveryChangeIsDeliveredInOrderPerKey() throws Exception {
         int writes = 600;
         var feed = watch(WatchTarget.table());
         var seen = new ArrayList<Change>();
@@ -126,7 +126,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void the_pauses_grow_while_every_stream_is_rejected_after_its_first_token() throws Exception {
+    void theBackoffGrowsWhileEveryStreamIsRejectedAfterItsFirstToken() throws Exception {
         // The first connection is slow, and must not count.
         watch(WatchTarget.table()).close();
         var cuts = new AtomicInteger(5);
@@ -146,7 +146,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void a_token_resumes_after_the_delivered_changes() throws Exception {
+    void aTokenResumesAfterTheDeliveredChanges() throws Exception {
         ByteString token;
         try (var feed = watch(WatchTarget.table())) {
             assertThat(feed.token().isEmpty()).isFalse();
@@ -164,7 +164,7 @@ class ChangeFeedTest extends SingleNodeFixture {
 
     @Test
     @Tag("slow")
-    void an_expired_token_fails_the_feed_with_the_oldest_valid_one() throws Exception {
+    void anExpiredTokenFailsTheFeedWithTheOldestValidOne() throws Exception {
         restartVersions();
         ByteString token;
         try (var feed = watch(WatchTarget.table())) {
@@ -199,7 +199,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void a_slow_reader_applies_backpressure() throws Exception {
+    void aSlowReaderAppliesBackpressure() throws Exception {
         var feed = watch(WatchTarget.table());
         for (int i = 0; i < 70; i++) {
             set("k" + i, "x".repeat(200_000));
@@ -215,7 +215,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void changes_can_be_pushed_until_the_feed_is_closed() throws Exception {
+    void changesCanBePushedUntilTheFeedIsClosed() throws Exception {
         var feed = watch(WatchTarget.table());
         List<Change> seen = new CopyOnWriteArrayList<>();
         var enough = new CompletableFuture<Void>();
@@ -237,7 +237,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void a_token_that_a_listener_keeps_does_not_skip_the_changes_that_come_to_it_next() throws Exception {
+    void aTokenThatAListenerSavesSkipsNoUndeliveredChange() throws Exception {
         ByteString begin;
         try (var feed = watch(WatchTarget.table())) {
             begin = feed.token();
@@ -256,7 +256,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void a_listener_that_throws_closes_the_feed() throws Exception {
+    void aListenerThatThrowsClosesTheFeed() throws Exception {
         var feed = watch(WatchTarget.table());
         var end = feed.forEach(change -> {
             throw new IllegalArgumentException("no more");
@@ -266,7 +266,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void a_caller_that_stops_waiting_loses_no_change() throws Exception {
+    void aCallerThatStopsWaitingLosesNoChange() throws Exception {
         var feed = watch(WatchTarget.table());
         var next = feed.next();
         var withShortTimeout = next.toCompletableFuture().orTimeout(1, TimeUnit.MILLISECONDS);
@@ -276,7 +276,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
-    void only_one_caller_at_a_time_waits() throws Exception {
+    void onlyOneCallerAtATimeWaits() throws Exception {
         var feed = watch(WatchTarget.table());
         var waiting = feed.next();
         assertThatThrownBy(feed::next).isInstanceOf(IllegalStateException.class);

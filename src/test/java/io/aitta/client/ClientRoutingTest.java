@@ -71,7 +71,7 @@ class ClientRoutingTest extends SingleNodeFixture {
     }
 
     @Test
-    void whenThePrimarysNodeIsDownAnotherNodeIsAsked() {
+    void anotherNodeIsUsedWhenThePrimarysNodeIsDown() {
         learnTopology();
         proxy.kill(primaryOf("a"));
         assertThat(table.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
@@ -127,7 +127,7 @@ class ClientRoutingTest extends SingleNodeFixture {
     }
 
     @Test
-    void aClientFollowsTheTopologyByOneWatchFromItsFirstCallUntilItIsClosed() {
+    void aClientFollowsTheTopologyWithOneWatchFromItsFirstCallUntilClose() {
         try (var own = new GrpcProxy(aitta.endpoint())) {
             try (var other = AittaClient.builder().endpoints(own.endpoints()).build()) {
                 assertThat(own.streams()).isEmpty();
@@ -161,7 +161,7 @@ class ClientRoutingTest extends SingleNodeFixture {
     }
 
     @Test
-    void aReplicaThatIsGoneIsNotMissed() {
+    void eventualReadsSucceedWhenAReplicaIsLost() {
         learnTopology();
         proxy.kill(primaryOf("a"));
         var eventual = table.withConsistency(Consistency.eventual());

@@ -62,7 +62,7 @@ class ConnectionsTest extends SingleNodeFixture {
     }
 
     @Test
-    void ofFiveEndpointsThreeMayBeDownAndTheFirstCallIsHardlyLate() throws Exception {
+    void theFirstCallIsHardlyDelayedIfThreeOfFiveEndpointsAreDown() throws Exception {
         var proxy = proxy(2);
         var millis = new ArrayList<Long>();
         for (int round = 0; round < 20; round++) {
@@ -81,7 +81,7 @@ class ConnectionsTest extends SingleNodeFixture {
 
     @Test
     @Tag("slow")
-    void ofFiveEndpointsThreeMayTakeConnectionsAndSayNothing() throws Exception {
+    void theFirstCallSucceedsIfThreeOfFiveEndpointsAreSilent() throws Exception {
         var proxy = proxy(2);
         var endpoints = new ArrayList<Endpoint>();
         for (int i = 0; i < 3; i++) {
@@ -137,7 +137,7 @@ class ConnectionsTest extends SingleNodeFixture {
     }
 
     @Test
-    void withoutATokenNoneIsSent() {
+    void noTokenIsSentIfNoneIsConfigured() {
         var proxy = proxy(1);
         try (var client = AittaClient.builder().endpoints(proxy.endpoints()).build()) {
             client.table("default").get(KEY).await();

@@ -43,7 +43,7 @@ class ConsistencyTest extends SingleNodeFixture {
     }
 
     @Test
-    void readsAskForWhatTheirViewOfTheTableSays() {
+    void readsSendTheConsistencyOfTheirTableView() {
         for (var consistency : List.of(
                 Consistency.TABLE_DEFAULT,
                 Consistency.STRONG,
@@ -59,7 +59,7 @@ class ConsistencyTest extends SingleNodeFixture {
     }
 
     @Test
-    void aSessionReadTellsWhatItsClientHasWrittenAndRead() {
+    void aSessionReadSendsThePositionsThatItsClientHasSeen() {
         var first = write();
         session.get(KEY).await();
         assertThat(lastSeen()).containsExactly(first);
@@ -69,7 +69,7 @@ class ConsistencyTest extends SingleNodeFixture {
     }
 
     @Test
-    void aReplicaThatLagsDoesNotTakeTheSessionBack() {
+    void aLaggingReplicaDoesNotMoveTheSessionBackwards() {
         var first = write();
         var second = write();
         proxy.edit(GetResponse.class, response -> response.toBuilder()
@@ -88,7 +88,7 @@ class ConsistencyTest extends SingleNodeFixture {
     }
 
     @Test
-    void aSessionReadOfManyKeysTellsOfTheirPartitionsAlone() {
+    void aSessionReadOfManyKeysSendsOnlyThePositionsOfTheirPartitions() {
         createTable("t", 4);
         learnTopology();
         var t = client.table("t").withConsistency(Consistency.SESSION);
@@ -105,7 +105,7 @@ class ConsistencyTest extends SingleNodeFixture {
 
     /** The client still knows the former table, in which the key was in another partition. */
     @Test
-    void aSessionReadTellsWhatItsClientHasWrittenToATableThatWasMadeAgain() {
+    void aSessionReadSendsThePositionOfAWriteToARecreatedTable() {
         createTable("t", 4);
         learnTopology();
         var former = client.admin().getTopology(GetTopologyRequest.getDefaultInstance());
@@ -118,7 +118,7 @@ class ConsistencyTest extends SingleNodeFixture {
     }
 
     @Test
-    void strongAndEventualReadsTellNothing() {
+    void strongAndEventualReadsSendNoPositions() {
         table.set(KEY, utf8("1")).await();
         table.withConsistency(Consistency.STRONG).get(KEY).await();
         assertThat(lastSeen()).isEmpty();
@@ -127,7 +127,7 @@ class ConsistencyTest extends SingleNodeFixture {
     }
 
     @Test
-    void aTableWhoseDefaultIsSessionIsReadSo() {
+    void readsSendPositionsIfTheTableDefaultsToSessionConsistency() {
         client.admin()
                 .createTable(CreateTableRequest.newBuilder()
                         .setName("t")

@@ -54,7 +54,7 @@ class RouterTest {
     }
 
     @Test
-    void a_key_goes_to_the_primary_of_the_partition_that_owns_its_slot() {
+    void aKeyGoesToThePrimaryOfThePartitionThatOwnsItsSlot() {
         var router =
                 new Router(List.of(Endpoint.parse("10.0.0.1:7400")), "", () -> nanos, this::ping, this::clusterIdAt);
         router.learn(FakeTopology.uneven().toBuilder().setEpoch(99).build());
@@ -64,7 +64,7 @@ class RouterTest {
     }
 
     @Test
-    void whileNothingIsKnownTheGivenEndpointsAreAsked() {
+    void theConfiguredEndpointsAreUsedUntilATopologyIsKnown() {
         var fresh = new Router(List.of(node(1), node(2)), "", () -> nanos, this::ping, this::clusterIdAt);
         assertThat(picks(fresh, Preference.PRIMARY, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(2));
     }
@@ -80,7 +80,7 @@ class RouterTest {
     }
 
     @Test
-    void whereANodeSaysThePrimaryIsCountsUntilTheNextTopology() {
+    void aPrimaryHintFromANodeAppliesUntilTheNextTopology() {
         router.learn("t", PartitionRoute.newBuilder().setEndpoint("n3:1").build());
         assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(3));
         router.learn(topology(2));
@@ -111,7 +111,7 @@ class RouterTest {
     }
 
     @Test
-    void aLearnerServesTheReadsOfItsZoneUnlessSomethingIsMoved() {
+    void aLearnerServesTheReadsOfItsZoneExceptDuringAMove() {
         var zoned = router("z4");
         assertThat(picks(zoned, Preference.NEAREST, Set.of()).keySet()).containsExactly(node(4));
         assertThat(picks(zoned, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
@@ -180,7 +180,7 @@ class RouterTest {
     }
 
     @Test
-    void withEverybodyTriedOrSilentThereIsStillSomebodyToAsk() {
+    void aNodeIsPickedEvenIfAllNodesWereTriedOrAreSilent() {
         var all = new HashSet<Endpoint>();
         for (int n = 1; n <= 5; n++) {
             all.add(node(n));
@@ -193,7 +193,7 @@ class RouterTest {
     }
 
     @Test
-    void nodesThatAreDownAreNotAskedUnlessTheyWereGiven() {
+    void nodesThatAreDownAreNotUsedUnlessTheyAreConfiguredEndpoints() {
         var topology = topology(2).toBuilder();
         topology.getNodesBuilder(1).setState(NodeState.NODE_STATE_DOWN);
         router.learn(topology.build());
@@ -216,7 +216,7 @@ class RouterTest {
     }
 
     @Test
-    void aNodeThatIsCutOffIsNotBelieved() {
+    void reportsOfANodeThatIsCutOffAreIgnored() {
         router.learn(withUnreachable(1, 1));
         router.learn(withUnreachable(1, 2, 3, 4, 5));
         assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactlyInAnyOrder(node(2), node(3));
@@ -238,7 +238,7 @@ class RouterTest {
     }
 
     @Test
-    void aClientThatWasGivenAnExternalAddressUsesOnlyThose() {
+    void aClientThatWasGivenAnExternalAddressUsesOnlyExternalAddresses() {
         var outside = informed(external(5));
         assertThat(picks(outside, Preference.PRIMARY, Set.of()).keySet()).containsExactly(external(1));
         assertThat(picks(outside, Preference.NEAREST, Set.of()).keySet())
@@ -256,7 +256,7 @@ class RouterTest {
     }
 
     @Test
-    void behindAForwardedPortOnlyThatPortIsUsedEvenIfAnotherClusterHasTheNodesAddresses() {
+    void aClientBehindAForwardedPortUsesOnlyThatPort() {
         clusters.put(node(1), "another");
         clusters.put(external(1), "another");
         var forwarded = informed(ALIAS);
@@ -274,7 +274,7 @@ class RouterTest {
     }
 
     @Test
-    void behindALoadBalancerTheAddressesThatRespondAreUsedAndAtBestTheInternalOnes() {
+    void aClientBehindALoadBalancerPrefersInternalAddressesThatRespond() {
         clusters.put(external(2), "ours");
         assertThat(picks(informed(ALIAS), Preference.PRIMARY, Set.of()).keySet())
                 .containsExactly(external(1));

@@ -38,7 +38,7 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void allEntriesComeInPagesThatAreFetchedAsTheyAreUsedUp() {
+    void pagesAreFetchedOnDemandAndContainAllEntries() {
         put("k", 35);
         try (var entries = table.scan(KeyRange.all(), PAGES_OF_TEN)) {
             assertThat(entries.next().value().utf8()).isEqualTo("v");
@@ -63,7 +63,7 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatIsAskedForIsSaid() {
+    void theRangeAndTheOptionsAreSentInTheRequest() {
         put("a{t}", 3);
         put("b{t}", 3);
         var range = KeyRange.ofTag(utf8("t")).withPrefix(utf8("a")).withBounds(utf8("a0"), utf8("b"));
@@ -78,7 +78,7 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void aPageWhoseReplyWasLostIsAskedForAgain() {
+    void aPageWhoseResponseWasLostIsRequestedAgain() {
         put("k", 25);
         try (var entries = table.scan(KeyRange.all(), PAGES_OF_TEN)) {
             entries.next();
@@ -93,7 +93,7 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void anExpiredScanSaysSoAndCanContinueWhereItWasIfItIsRelaxed() {
+    void anExpiredScanFailsButCanContinueIfItIsRelaxed() {
         put("k", 25);
         var first =
                 table.scanPage(KeyRange.all(), PAGES_OF_TEN, ByteString.EMPTY).await();
@@ -109,7 +109,7 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void aScanThatFailedContinuesWhenItIsAskedAgain() {
+    void aFailedScanContinuesOnTheNextCall() {
         put("k", 15);
         try (var scan = table.scan(KeyRange.all(), PAGES_OF_TEN)) {
             for (int i = 0; i < 10; i++) {
@@ -144,7 +144,7 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatHasATagIsCountedAndRemovedAndARemovalThatCameOnlySoFarIsSentAgain() {
+    void keysOfATagAreCountedAndAPartialRemovalOfThemIsRetried() {
         restartVersions();
         put("a{t}", 3);
         put("b{t}", 2);
@@ -172,7 +172,7 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void nonsenseIsRejectedBeforeItIsSent() {
+    void invalidOptionsAreRejectedBeforeTheyAreSent() {
         assertThatThrownBy(() -> ScanOptions.DEFAULT.limit(0)).hasMessage("a limit must be at least 1, not 0");
         assertThatThrownBy(() -> ScanOptions.DEFAULT.pageSize(-1)).isInstanceOf(IllegalArgumentException.class);
     }

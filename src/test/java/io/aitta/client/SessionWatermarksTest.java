@@ -32,7 +32,7 @@ class SessionWatermarksTest {
     }
 
     @Test
-    void aTableMadeAgainBeginsAnewAndLateRepliesOfItsPredecessorDoNotCount() {
+    void aRecreatedTableStartsOverAndIgnoresLateResponsesOfItsPredecessor() {
         seen.learn("t", List.of(at(0, 500)));
         seen.learn("t", List.of(at(0, 2, 8)));
         seen.learn("t", List.of(at(0, 501)));
@@ -49,7 +49,7 @@ class SessionWatermarksTest {
     }
 
     @Test
-    void aTopologyThatIsOlderThanATableDoesNotMakeItForgotten() {
+    void aTopologyThatIsOlderThanATableDoesNotRemoveItsWatermarks() {
         seen.learn("new", List.of(at(0, 7, 9)));
         seen.forgetOthersThan(Topology.newBuilder().setEpoch(8).build());
         assertThat(sent("new", null)).hasSize(1);
@@ -69,7 +69,7 @@ class SessionWatermarksTest {
     }
 
     @Test
-    void repliesOfManyThreadsNeverTakeAPartitionBack() {
+    void concurrentResponsesNeverLowerAWatermark() {
         var threads = new ArrayList<CompletableFuture<Void>>();
         for (int t = 0; t < 4; t++) {
             int offset = t;

@@ -121,7 +121,7 @@ class TableOperationsTest extends SingleNodeFixture {
     }
 
     @Test
-    void whetherAValueExpiresIsLeftToTheTableUnlessItIsSaid() {
+    void theTableDecidesTheTimeToLiveUnlessAWriteSetsIt() {
         table.set(KEY, utf8("1")).await();
         assertThat(((SetRequest) last()).hasTimeToLiveMillis()).isFalse();
         table.set(KEY, utf8("1"), SetOptions.DEFAULT.neverExpiring()).await();
@@ -237,7 +237,7 @@ class TableOperationsTest extends SingleNodeFixture {
     }
 
     @Test
-    void ifAConditionDoesNotHoldTheOtherOperationsAreDone() {
+    void theElseOperationsRunIfAConditionFails() {
         restartVersions();
         table.set(KEY, utf8("kept")).await();
         var result = table.transaction(Transaction.builder()
@@ -286,7 +286,7 @@ class TableOperationsTest extends SingleNodeFixture {
     }
 
     @Test
-    void anAppendInDoubtStaysInDoubtThoughALaterTryWouldBeTooLarge() {
+    void anAppendsOutcomeStaysUnknownAlthoughARetryWouldBeTooLarge() {
         proxy.loseNextResponse();
         proxy.rejectNext(Status.Code.INVALID_ARGUMENT, "VALUE_TOO_LARGE", "too large");
         assertThatThrownBy(() -> table.append(KEY, utf8("1")).await()).isInstanceOf(OutcomeUnknown.class);

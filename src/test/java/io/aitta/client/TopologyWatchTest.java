@@ -99,7 +99,7 @@ class TopologyWatchTest {
     }
 
     @Property(tries = 500)
-    void replaying_the_changes_leads_to_the_same_topology(@ForAll long seed) {
+    void replayingTheChangesLeadsToTheSameTopology(@ForAll long seed) {
         var changing = new Changing(new Random(seed));
         Topology base = changing.topology();
         for (int i = 0; i < 30; i++) {
@@ -113,7 +113,7 @@ class TopologyWatchTest {
     }
 
     @Test
-    void a_topology_before_bootstrap_or_of_another_cluster_is_no_base() {
+    void aTopologyBeforeBootstrapOrOfAnotherClusterIsNotABaseForDiffs() {
         var now = Topology.newBuilder().setEpoch(4).setClusterId("c").build();
         assertThat(TopologyDiff.between(Topology.getDefaultInstance(), now)).isSameAs(now);
         assertThat(TopologyDiff.between(now.toBuilder().setClusterId("d").build(), now))

@@ -182,7 +182,7 @@ class WriteLimitsTest {
     }
 
     @Test
-    void ofTwoEntriesWithOneKeyTheLaterWinsEvenIfTheFirstMetAFullQueue() {
+    void theLaterEntryOfAKeyWinsEvenIfTheEarlierEntryMetAFullQueue() {
         var table = table(true);
         var first = new AtomicBoolean(true);
         open.partitions.onWrite = (partition, operation) ->
@@ -194,7 +194,7 @@ class WriteLimitsTest {
     }
 
     @Test
-    void ofManyFastWritesOnlyThoseThatWereRejectedAreSentAgain() {
+    void onlyTheRejectedEntriesOfManyFastWritesAreRetried() {
         var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
         var firstResponses = new ConcurrentHashMap<>(
                 Map.<String, WriteReply>of("rejected", OVERLOADED, "unknown", new WriteReply.Unknown("lost")));
@@ -260,7 +260,7 @@ class WriteLimitsTest {
     }
 
     @Test
-    void sessionsStartByTheClustersClockWhateverTheClientsSays() {
+    void sessionsStartByTheClustersClockRegardlessOfTheClientsClock() {
         var table = table(true);
         open.partitions.aheadMillis = -Duration.ofMinutes(5).toMillis();
         long before = open.partitions.nowMillis();

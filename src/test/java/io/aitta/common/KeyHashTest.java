@@ -25,7 +25,7 @@ class KeyHashTest {
         "}{a}, a",
         "{a}}, a",
     })
-    void keysWithATagGoWhereTheTagGoes(String key, String tag) {
+    void keysWithATagAreHashedByTheTag(String key, String tag) {
         assertThat(slot(key)).isEqualTo(crc(tag) % KeyHash.SLOTS);
     }
 

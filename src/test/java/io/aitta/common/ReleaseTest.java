@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class ReleaseTest {
     @Test
-    void itsNameIsTheVersionOfTheProject() throws IOException {
+    void theReleaseNameIsTheVersionOfTheProject() throws IOException {
         assertThat(Files.readString(Path.of("pom.xml")).replaceAll("\\s", ""))
                 .as("change Release.CURRENT together with pom.xml")
                 .contains("<artifactId>aitta</artifactId><version>" + Release.CURRENT.name() + "</version>");

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 /** Checks that data of the maximum size fits into the message or row that has to hold it. */
 class SizeLimitsTest {
     @Test
-    void aMessageOfEntriesStaysSmallHoweverSmallTheyAre() {
+    void aMessageOfEntriesStaysSmallHoweverSmallTheEntriesAre() {
         for (int size : new int[] {0, 1, 100, 10_000, 800_000}) {
             var entries = new ArrayList<Entry>();
             long bytes = 0;
@@ -38,7 +38,7 @@ class SizeLimitsTest {
     }
 
     @Test
-    void aFrameIsAsLargeAsPekkoIsTold() {
+    void theFrameSizeMatchesPekkosConfiguration() {
         assertThat(ConfigFactory.parseResources("aitta/application.conf")
                         .getBytes("pekko.remote.artery.advanced.maximum-frame-size"))
                 .isEqualTo((long) SizeLimits.FRAME);

@@ -21,7 +21,7 @@ class DataDirectoryTest {
     Path parent;
 
     @Test
-    void a_fresh_directory_gets_an_identity_and_keeps_it() throws Exception {
+    void aFreshDirectoryGetsAnIdentityAndKeepsIt() throws Exception {
         NodeIdentity first;
         try (var data = DataDirectory.open(directory(), ANY)) {
             first = data.identity();
@@ -37,14 +37,14 @@ class DataDirectoryTest {
     }
 
     @Test
-    void other_users_of_the_machine_cannot_read_it() throws Exception {
+    void otherUsersOfTheMachineCannotReadTheDirectory() throws Exception {
         DataDirectory.open(directory(), ANY).close();
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(directory())))
                 .isEqualTo("rwx------");
     }
 
     @Test
-    void the_same_node_over_another_directory_is_another_incarnation() throws Exception {
+    void theSameNodeOverAnotherDirectoryIsAnotherIncarnation() throws Exception {
         try (var here = DataDirectory.open(parent.resolve("a"), node("n1"));
                 var there = DataDirectory.open(parent.resolve("b"), node("n1"))) {
             assertThat(here.identity().nodeId()).isEqualTo(there.identity().nodeId());
@@ -54,14 +54,14 @@ class DataDirectoryTest {
     }
 
     @Test
-    void another_nodes_directory_is_rejected() throws Exception {
+    void anotherNodesDirectoryIsRejected() throws Exception {
         DataDirectory.open(directory(), node("n1")).close();
         rejected(directory(), node("n2"), "belongs to node n1, not n2");
         DataDirectory.open(directory(), node("n1")).close();
     }
 
     @Test
-    void a_directory_in_use_by_this_process_is_rejected() throws Exception {
+    void aDirectoryInUseByThisProcessIsRejected() throws Exception {
         try (var data = DataDirectory.open(directory(), ANY)) {
             rejected(data.path(), ANY, "is in use by this process");
             Process other = startHolder();
@@ -76,7 +76,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void a_directory_in_use_by_another_process_is_rejected_with_its_number() throws Exception {
+    void aDirectoryInUseByAnotherProcessIsRejectedWithItsPid() throws Exception {
         Process holder = startHolder();
         try {
             assertThat(holder.getInputStream().read())
@@ -101,14 +101,14 @@ class DataDirectoryTest {
     }
 
     @Test
-    void a_file_is_no_directory() throws Exception {
+    void aRegularFileIsRejected() throws Exception {
         Path file = Files.writeString(parent.resolve("file"), "");
         rejected(file, ANY, "it is a file, not a directory", "--data-dir");
         rejected(file.resolve("below"), ANY, "data directory " + file.resolve("below") + " cannot be used");
     }
 
     @Test
-    void a_place_that_cannot_be_written_is_rejected() {
+    void anUnwritableDirectoryIsRejected() {
         rejected(Path.of("/proc/aitta"), ANY, "data directory /proc/aitta cannot be used", "--data-dir");
     }
 
@@ -122,7 +122,7 @@ class DataDirectoryTest {
                 "{\"version\": 1, \"nodeId\": \"N 1\", \"incarnation\": \"0123456789abcdef\"}",
                 "{\"version\": 1, \"nodeId\": \"n1\", \"incarnation\": \"short\"}"
             })
-    void a_corrupt_identity_is_rejected_and_not_replaced(String json) throws Exception {
+    void aCorruptIdentityIsRejectedAndNotReplaced(String json) throws Exception {
         Files.createDirectories(directory());
         Files.writeString(directory().resolve("node.json"), json);
         rejected(directory(), ANY, "node.json, is corrupt");
@@ -131,7 +131,7 @@ class DataDirectoryTest {
 
     /** A program that removes old files may delete node.json, because it is written only once. */
     @Test
-    void a_lost_identity_is_not_replaced_by_a_new_one() throws Exception {
+    void aLostIdentityIsNotReplacedByANewOne() throws Exception {
         DataDirectory.open(directory(), node("n1")).close();
         Files.createDirectory(directory().resolve("store"));
         Files.writeString(directory().resolve("store/CURRENT"), "MANIFEST-000004\n");
@@ -142,21 +142,21 @@ class DataDirectoryTest {
     }
 
     @Test
-    void empty_directories_that_disks_are_mounted_at_hold_no_data() throws Exception {
+    void emptyMountPointsDoNotCountAsData() throws Exception {
         Files.createDirectories(directory().resolve("store"));
         Files.createDirectories(directory().resolve("journal"));
         DataDirectory.open(directory(), node("n1")).close();
     }
 
     @Test
-    void an_identity_of_a_newer_release_is_rejected() throws Exception {
+    void anIdentityOfANewerReleaseIsRejected() throws Exception {
         Files.createDirectories(directory());
         Files.writeString(directory().resolve("node.json"), "{\"version\": 2}");
         rejected(directory(), ANY, "version 2, written by a newer release");
     }
 
     @Test
-    void a_crash_before_the_identity_was_whole_leaves_a_fresh_directory() throws Exception {
+    void aCrashBeforeTheIdentityWasCompleteLeavesAFreshDirectory() throws Exception {
         Files.createDirectories(directory());
         Files.writeString(directory().resolve("node.json.new"), "{\"vers");
         try (var data = DataDirectory.open(directory(), node("n1"))) {

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class DeployedConfigTest {
     @ParameterizedTest
     @CsvSource({"node.conf, SEGMENTS", "node-postgres.conf, POSTGRES"})
-    void aNodeTakesTheFilesUnderDeploy(String file, String backend) {
+    void theConfigurationFilesUnderDeployAreValid(String file, String backend) {
         var settings = Settings.load(TestSettings.options(Optional.of(Path.of("deploy", file)), Map.of()));
 
         assertThat(settings.node().seeds()).hasSize(3);

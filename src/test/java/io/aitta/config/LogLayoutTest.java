@@ -82,7 +82,7 @@ class LogLayoutTest {
 
     @Test
     @Timeout(30)
-    void nobodyWaitsForAnOutputThatIsNotRead() throws Exception {
+    void loggingDoesNotBlockOnAnOutputThatIsNotRead() throws Exception {
         var context = configured(null);
         var end = new CountDownLatch(1);
         console(context, "plain").setOutputStream(new OutputStream() {

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class SettingsReportTest {
     @Test
-    void a_setting_comes_with_where_it_was_set() {
+    void aSettingIsReportedWithItsOrigin() {
         var config = ConfigFactory.parseString("aitta { node.seeds = [\"a:1\", \"b:2\"], limits.key-bytes = 1 KiB }");
         assertThat(SettingsReport.of(config, ""))
                 .extracting(setting -> setting.getKey() + " = " + setting.getValue())
@@ -20,14 +20,14 @@ class SettingsReportTest {
     }
 
     @Test
-    void a_section_is_not_taken_for_one_that_only_begins_alike() {
+    void aSectionIsNotConfusedWithASectionThatHasTheSamePrefix() {
         var config = ConfigFactory.parseString("aitta { http.port = 1, https.port = 2 }");
         assertThat(SettingsReport.of(config, "aitta.http")).hasSize(1);
         assertThat(SettingsReport.of(config, "aitta.http.")).hasSize(1);
     }
 
     @Test
-    void secrets_are_masked() {
+    void secretsAreMasked() {
         var config = ConfigFactory.parseMap(Map.of(
                 "aitta.journal.postgres.password", "hunter2",
                 "aitta.journal.postgres.url", "jdbc:postgresql://u:hunter2@db/x?user=u&password=hunter2&ssl=true",
@@ -48,7 +48,7 @@ class SettingsReportTest {
 
     /** Checks all existing settings. A setting is masked if its name looks like a secret, so other settings need other names. */
     @Test
-    void only_the_expected_settings_are_masked() {
+    void onlyTheExpectedSettingsAreMasked() {
         assertThat(SettingsReport.of(ConfigFactory.defaultReference(), ""))
                 .filteredOn(ConfigEntry::getSecret)
                 .extracting(ConfigEntry::getKey)

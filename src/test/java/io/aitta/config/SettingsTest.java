@@ -21,7 +21,7 @@ class SettingsTest {
     Path directory;
 
     @Test
-    void the_defaults_apply_without_configuration() {
+    void theDefaultsApplyWithoutConfiguration() {
         Settings settings = Settings.load(ServeOptions.NONE);
         assertThat(settings.node().id()).isEmpty();
         assertThat(settings.node().host()).isEqualTo("127.0.0.1");
@@ -38,7 +38,7 @@ class SettingsTest {
     }
 
     @Test
-    void flags_win_over_overrides_and_those_over_the_file() {
+    void flagsTakePrecedenceOverOverridesAndOverridesOverTheFile() {
         var options = new ServeOptions(
                 Optional.of(file("aitta { grpc.port = 1, http.port = 2, node { zone = a, weight = 3 } }")),
                 Map.of(
@@ -69,13 +69,13 @@ class SettingsTest {
     }
 
     @Test
-    void a_list_can_be_overridden_by_its_elements_between_commas() {
+    void aListCanBeOverriddenWithCommaSeparatedElements() {
         var options = overriding("aitta.node.seeds", "a:1,b:2");
         assertThat(Settings.load(options).node().seeds()).containsExactly("a:1", "b:2");
     }
 
     @Test
-    void libraries_keys_and_substitutions_pass_through() {
+    void librariesKeysAndSubstitutionsPassThrough() {
         Path file = file("here = east\naitta.node.zone = ${here}-1\npekko.loglevel = DEBUG");
         Settings settings = Settings.load(with(file));
         assertThat(settings.node().zone()).isEqualTo("east-1");
@@ -83,7 +83,7 @@ class SettingsTest {
     }
 
     @Test
-    void an_unknown_key_is_named_with_its_place_and_the_nearest_one() {
+    void anUnknownKeyIsNamedWithItsOriginAndTheMostSimilarKey() {
         Path file = file("# mine\naitta {\n  grpc.prot = 7400\n}");
         rejected(with(file), "unknown key aitta.grpc.prot in " + file + ":3; did you mean aitta.grpc.port?");
         rejected(
@@ -92,20 +92,20 @@ class SettingsTest {
     }
 
     @Test
-    void a_setting_that_a_budget_of_the_node_has_replaced_does_not_stop_an_upgrade() {
+    void aSettingThatABudgetOfTheNodeHasReplacedDoesNotStopAnUpgrade() {
         Path file = file("aitta.replication { resident-bytes = 1 MiB, queued-write-bytes = 8 MiB, keep-bytes = 1 GiB,"
                 + " catch-up-bytes = 1 GiB }\naitta.grpc.port = 7");
         assertThat(Settings.load(with(file)).grpc().port()).isEqualTo(7);
     }
 
     @Test
-    void an_unknown_key_that_is_like_no_other_is_named_too() {
+    void anUnknownKeyWithoutASimilarKeyIsNamedToo() {
         rejected(overriding("aitta.zebra.stripes", "1"), "unknown key aitta.zebra in the command line;");
         rejected(with(file("aita.grpc.port = 1")), "unknown key aita in", "did you mean aitta?");
     }
 
     @Test
-    void a_section_is_not_a_value_and_a_value_no_section() {
+    void aSectionInPlaceOfAValueIsRejectedAndViceVersa() {
         rejected(overriding("aitta.grpc", "7400"), "aitta.grpc (the command line) is a section with keys of its own");
         rejected(with(file("aitta.grpc.port.number = 1")), "aitta.grpc.port", ":1) is one value, not a section");
     }
@@ -139,23 +139,23 @@ class SettingsTest {
                 "aitta.limits.request-bytes | 1 KiB | auto, or at least four times key-bytes",
                 "aitta.limits.request-bytes | 257 MiB | a size from 1 to 268,435,456 bytes",
             })
-    void the_error_for_an_invalid_value_names_the_allowed_ones(String key, String value, String right) {
+    void theErrorForAnInvalidValueNamesTheAllowedOnes(String key, String value, String right) {
         rejected(overriding(key, value), key + " = ", value, "(the command line): must be " + right);
     }
 
     @Test
-    void a_flag_that_does_not_fit_is_named() {
+    void anInvalidFlagIsNamed() {
         var port = new ServeOptions(Optional.empty(), Map.of("--node-id", "N 1", "--grpc-port", 99_999), Map.of());
         rejected(port, "aitta.grpc.port = 99999 (--grpc-port)");
     }
 
     @Test
-    void a_node_id_with_odd_characters_is_rejected() {
+    void aNodeIdWithOddCharactersIsRejected() {
         rejected(overriding("aitta.node.id", "N 1"), "node id 'N 1' is not 1 to 40 characters");
     }
 
     @Test
-    void a_file_that_is_missing_or_no_configuration_is_named() {
+    void aMissingOrMalformedFileIsNamed() {
         Path missing = directory.resolve("none.conf");
         rejected(with(missing), "--config " + missing + ": there is no such file");
         Path broken = file("aitta {\n  grpc.port = ");
@@ -165,7 +165,7 @@ class SettingsTest {
     }
 
     @Test
-    void an_override_with_an_invalid_key_is_rejected() {
+    void anOverrideWithAnInvalidKeyIsRejected() {
         rejected(overriding("aitta..port", "1"), "'aitta..port' is not a configuration key");
     }
 
@@ -192,7 +192,7 @@ class SettingsTest {
     }
 
     @Test
-    void eachSizeLimitFollowsTheOtherAndTheMemory() {
+    void eachSizeLimitIsDerivedFromTheOtherLimitAndTheMemory() {
         var raised = Settings.of(Map.of("aitta.limits.value-bytes", "64 MiB")).limits();
         assertThat(raised.requestBytes()).isEqualTo(256 << 20);
         assertThatThrownBy(raised::requireHeap).hasMessageContaining("needs a heap of 4096 MiB");

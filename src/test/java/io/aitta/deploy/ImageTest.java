@@ -34,7 +34,7 @@ class ImageTest {
     private record Instruction(String name, String rest) {}
 
     @Test
-    void theDockerfileKeepsTheRules() {
+    void theDockerfileFollowsTheRules() {
         var instructions = instructions();
         var last = instructions.subList(
                 instructions.stream().map(Instruction::name).toList().lastIndexOf("FROM"), instructions.size());
@@ -78,7 +78,7 @@ class ImageTest {
     }
 
     @Test
-    void whatIsCopiedIsThereAndSentToTheBuild() throws IOException {
+    void everyCopiedFileExistsAndIsInTheBuildContext() throws IOException {
         var sent = Files.readAllLines(DOCKER.resolve("Dockerfile.dockerignore"));
         for (String copy : all("COPY")) {
             var words = new ArrayList<>(List.of(copy.split(" ")));
@@ -146,7 +146,7 @@ class ImageTest {
     }
 
     @Test
-    void theHealthCheckSaysWhatTheHttpPortSays() throws Exception {
+    void theHealthCheckReflectsTheStatusOfTheHttpPort() throws Exception {
         var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/alive", exchange -> {
             exchange.sendResponseHeaders(200, -1);

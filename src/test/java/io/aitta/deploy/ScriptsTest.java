@@ -28,7 +28,7 @@ class ScriptsTest {
     Path dir;
 
     @Test
-    void theShellCanReadEveryScript() throws Exception {
+    void everyScriptHasValidShellSyntax() throws Exception {
         for (Path script : scripts()) {
             assertThat(script).isExecutable();
             String interpreter =
@@ -94,7 +94,7 @@ class ScriptsTest {
     }
 
     @Test
-    void withoutNamesARollingRestartTakesEveryNodeButThoseThatWereRemoved() throws Exception {
+    void aRollingRestartDefaultsToAllNodesThatWereNotRemoved() throws Exception {
         var restarted = dir.resolve("restarted");
         assertThat(rollingRestart(
                         """

@@ -59,7 +59,7 @@ class WatchedMetricsTest {
     }
 
     @Test
-    void rulesUseMetricsThatExistAndSayWhatToDo() throws IOException {
+    void alertRulesUseExistingMetricsAndGiveAdvice() throws IOException {
         var names = new TreeSet<String>();
         for (JsonNode rule : rules()) {
             assertThat(names.add(rule.get("alert").asText()))

@@ -64,7 +64,7 @@ class HealthMonitorTest {
     }
 
     @Test
-    void aSilentNodeIsUnreachableAndNobodyIsBlamed() {
+    void aSilentNodeIsUnreachableAndNoNodeIsBlamed() {
         pass(1);
         cut(n3, replicationCut);
         cut(n3, clusterCut);
@@ -78,7 +78,7 @@ class HealthMonitorTest {
     /** Their connections close at once, and Pekko's failure detector notices seconds later. */
     @ParameterizedTest
     @ValueSource(ints = {1, 2})
-    void killedNodesAreNeverTakenForRunningOnesThatAreCutOff(int killed) {
+    void killedNodesAreNeverMistakenForRunningNodesThatAreCutOff(int killed) {
         pass(1);
         var dead = nodes.subList(3 - killed, 3);
         dead.forEach(node -> cut(node, replicationCut));
@@ -176,7 +176,7 @@ class HealthMonitorTest {
     }
 
     @Test
-    void ofTwoEqualSidesThatHaveRemovedEachOtherOneRejoins() {
+    void oneOfTwoEqualSidesThatHaveRemovedEachOtherRejoins() {
         pass(1);
         cut(n3, replicationCut);
         nodes.forEach(node -> cut(node, clusterCut));

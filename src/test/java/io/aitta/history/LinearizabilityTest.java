@@ -105,7 +105,7 @@ class LinearizabilityTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> accepts() {
+    Stream<DynamicTest> acceptsLinearizableHistories() {
         return Stream.of(
                 good("nothing at all", history()),
                 good("a read of what was written", history().set("a", 0, 1).sees("a", 2, 3)),
@@ -184,7 +184,7 @@ class LinearizabilityTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> rejects() {
+    Stream<DynamicTest> rejectsHistoriesThatAreNotLinearizable() {
         return Stream.of(
                 bad("a stale read", history().set("a", 0, 1).set("b", 2, 3).sees("a", 4, 5)),
                 bad(
@@ -241,7 +241,7 @@ class LinearizabilityTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> acceptsWhatTransactionsDo() {
+    Stream<DynamicTest> acceptsHistoriesWithAtomicTransactions() {
         return Stream.of(
                 good(
                         "both or none",
@@ -273,7 +273,7 @@ class LinearizabilityTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> rejectsWhatTransactionsDoNot() {
+    Stream<DynamicTest> rejectsHistoriesWithIncorrectTransactions() {
         return Stream.of(
                 bad(
                         "half of one",
@@ -296,7 +296,7 @@ class LinearizabilityTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> acceptsWhatTimeDoes() {
+    Stream<DynamicTest> acceptsHistoriesWithCorrectExpiry() {
         return Stream.of(
                 good("there before its time", history().setFor(TTL, "a", 0, 9).sees("a", 10, TTL)),
                 good("gone after its time", history().setFor(TTL, "a", 0, 9).seesNothing(TTL + 10, TTL + 11)),
@@ -331,7 +331,7 @@ class LinearizabilityTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> rejectsWhatTimeDoesNot() {
+    Stream<DynamicTest> rejectsHistoriesWithIncorrectExpiry() {
         return Stream.of(
                 bad("gone before its time", history().setFor(TTL, "a", 0, 9).seesNothing(10, 11)),
                 bad("there after its time", history().setFor(TTL, "a", 0, 9).sees("a", 2 * TTL, 2 * TTL + 1)),
@@ -353,7 +353,7 @@ class LinearizabilityTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> counts() {
+    Stream<DynamicTest> checksThatEachIncrementIsAppliedOnce() {
         return Stream.of(
                 good("from nothing", history().increment("1", 0, 1).increment("2", 2, 3)),
                 good(

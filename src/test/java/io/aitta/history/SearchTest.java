@@ -18,7 +18,7 @@ import net.jqwik.api.statistics.Statistics;
 /** The search comes to the same verdict as trying every possible order. */
 class SearchTest {
     @Property(tries = 10_000)
-    void agreesWithTryingEverything(@ForAll("histories") List<Call> calls) {
+    void agreesWithABruteForceSearch(@ForAll("histories") List<Call> calls) {
         boolean possible = someOrderFits(calls, 0, State.EMPTY);
         Statistics.collect(possible ? "linearizable" : "not linearizable");
         var expected = possible ? Search.Verdict.POSSIBLE : Search.Verdict.IMPOSSIBLE;

@@ -41,7 +41,7 @@ class AskedLanesTest {
     }
 
     @Test
-    void theOwnNodeIsNeverAsked() {
+    void theLocalNodeIsNeverAsked() {
         blockForLong("own", "blpop q 0");
 
         write("rpush q a");
@@ -64,7 +64,7 @@ class AskedLanesTest {
     }
 
     @Test
-    void theNextWaiterIsServedIfTheNodeDoesNotAnswer() {
+    void theNextWaiterIsServedIfTheNodeDoesNotRespond() {
         blockForLong("n2", "blpop q 0");
         blockForLong("own", "blpop q 0");
         write("rpush q a");
@@ -120,7 +120,7 @@ class AskedLanesTest {
 
     /** Since cluster version 2, even a trim that removes nothing is a change. */
     @Test
-    void aCappedQueuePopsForASilentNodeOnlyWhatTheTrimWouldDiscard() {
+    void aCappedQueuePopsForASilentNodeOnlyElementsThatTheTrimWouldDiscard() {
         for (int i = 0; i < 4; i++) {
             blockForLong("n2", "brpop q 0");
         }

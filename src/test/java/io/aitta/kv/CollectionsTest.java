@@ -45,7 +45,7 @@ class CollectionsTest {
     }
 
     @Test
-    void aUnionOfMoreThanIsHeldAtOnceHasEachMemberOnce() {
+    void aUnionTooLargeToHoldAtOnceHasEachMemberOnce() {
         fill("sadd a", "#" + "x".repeat(4000), 1500);
         fill("sadd b", "#0" + "x".repeat(4000), 300);
 
@@ -56,7 +56,7 @@ class CollectionsTest {
     }
 
     @Test
-    void aReplyBeyondItsLimitIsAnErrorAndOneWithoutMemoryIsAborted() {
+    void aReplyFailsBeyondItsLimitAndIsAbortedWithoutMemory() {
         fill("rpush k", "#" + "x".repeat(2000), 1000);
         redis.maxReplyBytes = 2_000_000;
         assertThat(redis.call("lrange k 0 -1"))
@@ -184,7 +184,7 @@ class CollectionsTest {
     }
 
     @Test
-    void anAttemptToPopThatFindsNothingIsNoWrite() {
+    void aPopThatFindsNothingIsNotAWrite() {
         for (String pop : List.of("blpop a b 0", "blmove a b left left 0", "bzpopmin a 0.5", "bzmpop 0 1 a max")) {
             assertThat(redis.call(pop)).isNull();
         }
@@ -202,7 +202,7 @@ class CollectionsTest {
 
     @ParameterizedTest
     @CsvSource({"0.1,0.1", "3.0,3", "1700000000123.5,1700000000123.5", "2e23,2e+23", "1.5e-7,1.5e-7", "-Inf,-inf"})
-    void scoresAreWrittenAsByRedis(String given, String expected) {
+    void scoresAreFormattedAsInRedis(String given, String expected) {
         assertThat(redis.call("zincrby k " + given + " m")).isEqualTo(expected);
     }
 }

@@ -38,7 +38,7 @@ class DeferralTest implements Deferral {
     }
 
     @Test
-    void aDeferredOperationHoldsUpOnlyItsConnectionAlsoWhenTheBatchComesAgain() {
+    void aDeferredOperationDelaysOnlyItsConnectionEvenIfTheBatchIsResent() {
         var stamp = SessionStamp.newBuilder()
                 .setClientId(ByteString.copyFromUtf8("lane"))
                 .setSequence(1)
@@ -58,7 +58,7 @@ class DeferralTest implements Deferral {
     }
 
     @Test
-    void writersContinueWhileExpiredKeysAreLoadedAndTheRemovalHappensEvenIfLoadsDoNotHelp() {
+    void writersContinueWhileExpiredKeysAreLoadedForRemoval() {
         var expiring = IntStream.range(0, 1_000)
                 .mapToObj(i -> Commands.write("set", i, "v", "px", 1))
                 .toList();

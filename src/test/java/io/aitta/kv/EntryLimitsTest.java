@@ -113,7 +113,7 @@ class EntryLimitsTest {
     }
 
     @Test
-    void aPageOfNamesEndsWhenTheValuesReadForItAreMany() {
+    void aPageOfNamesEndsWhenManyValuesWereReadForIt() {
         storeLargeFields(3);
         var command =
                 Commands.command("hkeys", HASH).toBuilder().setMaxItems(10).build();

@@ -41,7 +41,7 @@ class EvaluatorTest {
     }
 
     @Test
-    void aDeleteSaysWhetherTheKeyExistedEvenWithinItsBatch() {
+    void aDeleteReportsWhetherTheKeyExistedEvenWithinItsBatch() {
         assertThat(existed(state.apply(1, delete("a"), set("a", "1"), delete("a"), delete("a"))))
                 .containsExactly(false, false, true, false);
         state.apply(2, set("b", "1"));
@@ -124,7 +124,7 @@ class EvaluatorTest {
     }
 
     @Test
-    void aKeyIsAbsentFromItsExpiryOnAndDoesNotComeBackWithAnEarlierTimestamp() {
+    void anExpiredKeyDoesNotReturnWithAnEarlierTimestamp() {
         state.apply(1000, setFor("a", "1", 50));
         assertThat(existed(state.apply(1049, delete("x")))).containsExactly(false);
         assertThat(succeeded(state.apply(1049, transaction(List.of(exists("a", true)), List.of(), List.of()))))
@@ -139,7 +139,7 @@ class EvaluatorTest {
     }
 
     @Test
-    void aBatchStampedByAWrongClockDoesNotMoveTheTimeAheadForGood() {
+    void aBatchStampedByAWrongClockDoesNotAdvanceTheTimePermanently() {
         long day = 24 * 60 * 60 * 1000;
         state.apply(1_000_000, setFor("a", "1", 60_000));
         state.apply(1_000_000 + day, set("b", "1"));
@@ -153,14 +153,14 @@ class EvaluatorTest {
     }
 
     @Test
-    void aTimeToLiveBeyondAllTimeIsForEver() {
+    void anOverflowingTimeToLiveNeverExpires() {
         state.apply(1000, setFor("a", "1", Long.MAX_VALUE), setFor("b", "1", -1));
         assertThat(state.values().get(bytes("a")).getExpiresAtMillis()).isEqualTo(Long.MAX_VALUE);
         assertThat(state.values().get(bytes("b")).getExpiresAtMillis()).isEqualTo(Long.MAX_VALUE);
     }
 
     @Test
-    void aTransactionChoosesByAllItsComparesAndWritesAllAtOneVersion() {
+    void aTransactionEvaluatesAllItsComparesAndWritesAtOneVersion() {
         state.apply(1, set("a", "1"));
         var all =
                 List.of(exists("a", true), version("a", 1), value("a", "1"), version("missing", 0), exists("b", false));
@@ -182,7 +182,7 @@ class EvaluatorTest {
     }
 
     @Test
-    void oneCompareThatDoesNotHoldChoosesTheOtherWrites() {
+    void oneFailedCompareSelectsTheElseOperations() {
         state.apply(1, set("a", "1"));
         for (Compare wrong : List.of(exists("a", false), version("a", 9), value("a", "2"), value("missing", ""))) {
             var outcomes = state.apply(

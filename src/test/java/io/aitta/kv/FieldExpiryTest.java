@@ -73,7 +73,7 @@ class FieldExpiryTest {
     }
 
     @Test
-    void conditionsAndRepliesAreThoseOfRedis() {
+    void conditionsAndRepliesMatchRedis() {
         redis.call("hset h a 1 b 2");
         assertThat(redis.list("hexpire h 10 gt fields 2 a x")).containsExactly(0L, -2L);
         assertThat(redis.list("hpexpire h 1001 nx fields 2 a a")).containsExactly(1L, 0L);
@@ -123,7 +123,7 @@ class FieldExpiryTest {
     }
 
     @Test
-    void fieldsThatExpireTogetherHoldUpOnlyWritesOfExpiryTimes() {
+    void fieldsThatExpireTogetherDelayOnlyWritesOfExpiryTimes() {
         String names = IntStream.range(0, 7_000).mapToObj(i -> " f" + i).collect(Collectors.joining());
         redis.maxWriteBytes = 8 << 20;
         redis.call("hset h kept 1" + names.replaceAll(" \\w+", "$0 v"));
@@ -139,7 +139,7 @@ class FieldExpiryTest {
 
     /** It runs beside the first removal, beside the last of the four, and then in an entry of its own. */
     @Test
-    void aLargeWriteDoesNotRunAgainWithEachOwedRemoval() {
+    void aLargeWriteDoesNotRunAgainWithEachPendingRemoval() {
         String names = IntStream.range(0, 7_000).mapToObj(i -> " f" + i).collect(Collectors.joining());
         redis.maxWriteBytes = 8 << 20;
         redis.call("set large " + "x".repeat(400_000));

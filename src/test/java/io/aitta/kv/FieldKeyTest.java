@@ -16,14 +16,14 @@ class FieldKeyTest {
     private static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
 
     @Property
-    void theRowSaysWhichFieldItIsOf(@ForAll("bytes") ByteString key, @ForAll("bytes") ByteString name) {
+    void aRowKeyDecodesToItsKeyAndFieldName(@ForAll("bytes") ByteString key, @ForAll("bytes") ByteString name) {
         var field = new FieldKey(key, name);
         assertThat(FieldKey.of(field.row())).isEqualTo(field);
         assertThat(field.row().startsWith(FieldKey.prefixOf(key))).isTrue();
     }
 
     @Property
-    void rowsStandInTheOrderOfTheirKeysThenOfTheirNames(
+    void rowsAreOrderedByKeyAndThenByFieldName(
             @ForAll("bytes") ByteString key,
             @ForAll("bytes") ByteString name,
             @ForAll("bytes") ByteString otherKey,
@@ -39,7 +39,7 @@ class FieldKeyTest {
     }
 
     @Test
-    void aRowWithoutAnEndOfItsKeyIsCorrupt() {
+    void aRowWithoutAKeyTerminatorIsCorrupt() {
         assertThatThrownBy(() -> FieldKey.of(ByteString.copyFromUtf8("key")))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("corrupt");

@@ -19,7 +19,7 @@ class HyperLogLogTest {
     private final MemoryRedis redis = new MemoryRedis();
 
     @Test
-    void theStringIsThatOfRedis() {
+    void theEncodingMatchesRedis() {
         assertThat(redis.call("pfadd k")).isEqualTo(1L);
         assertThat(redis.call("get k")).isEqualTo(SPARSE + ALL_ZERO);
         assertThat(redis.call("pfadd k a b c")).isEqualTo(1L);

@@ -24,7 +24,7 @@ class KeyWritesTest {
     private final MemoryState state = new MemoryState();
 
     @Test
-    void aSetWhoseConditionDoesNotHoldWritesNothingAndTellsWhatIsThere() {
+    void aSetWhoseConditionFailsWritesNothingAndReturnsTheCurrentValue() {
         apply(1, Operations.set(bytes("k"), bytes("1"), null));
         var outcome = apply(2, TestOperations.set(bytes("k"), bytes("2"), 0, ABSENT, true, null))
                 .getSet();
@@ -110,7 +110,7 @@ class KeyWritesTest {
     }
 
     @Test
-    void aConditionWithoutAKindIsNoOperation() {
+    void aConditionWithoutAKindIsRejectedAsMalformed() {
         var nothing = Condition.getDefaultInstance();
         assertThat(reason(TestOperations.set(bytes("k"), bytes("1"), 0, nothing, false, null)))
                 .isEqualTo(ErrorReason.MALFORMED_OPERATION);
@@ -119,7 +119,7 @@ class KeyWritesTest {
     }
 
     @Test
-    void anAppendMakesAKeyWithATimeToLiveAndThenKeepsIt() {
+    void anAppendCreatesAKeyWithATimeToLiveAndLaterAppendsKeepIt() {
         apply(1000, append("ab", 50));
         var outcome = apply(1010, append("cd", 5000)).getAppend();
         assertThat(outcome.getLength()).isEqualTo(4);
@@ -171,7 +171,7 @@ class KeyWritesTest {
         "-9223372036854775808,-9223372036854775808",
         "00000000000000000000000000001,1"
     })
-    void whatIsANumberIsRead(String text, long number) {
+    void anIncrementParsesValidNumbers(String text, long number) {
         apply(1, Operations.set(bytes("k"), bytes(text), null));
         assertThat(apply(2, increment(0, 0)).getIncrement().getValue()).isEqualTo(number);
         assertThat(state.read("k")).contains(Long.toString(number));
@@ -195,7 +195,7 @@ class KeyWritesTest {
                 "-9223372036854775809",
                 "99999999999999999999999"
             })
-    void whatIsNoNumberIsRejectedAndStays(String text) {
+    void anIncrementOfANonNumericValueIsRejectedAndChangesNothing(String text) {
         apply(1, Operations.set(bytes("k"), bytes(text), null));
         assertThat(reason(increment(1, 0))).isEqualTo(ErrorReason.NOT_A_NUMBER);
         assertThat(state.read("k")).contains(text);
@@ -213,7 +213,7 @@ class KeyWritesTest {
     }
 
     @Test
-    void expireGivesAnotherTimeAndPersistTakesItAway() {
+    void expireSetsANewExpiryTimeAndPersistRemovesIt() {
         apply(1000, Operations.set(bytes("k"), bytes("1"), 10, null));
         var expired = apply(1005, TestOperations.expire(bytes("k"), 100, null)).getExpire();
         assertThat(expired.getExisted()).isTrue();
@@ -230,7 +230,7 @@ class KeyWritesTest {
     }
 
     @Test
-    void anExpiryThatChangesNothingIsNoWrite() {
+    void anExpiryThatChangesNothingIsNotAWrite() {
         assertThat(apply(1000, TestOperations.expire(bytes("k"), 10, null))
                         .getExpire()
                         .getExisted())

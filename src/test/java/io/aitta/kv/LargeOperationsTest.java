@@ -61,7 +61,7 @@ class LargeOperationsTest {
     }
 
     @Test
-    void aLargeWriteWaitsForThoseOfOtherPartitionsAndASmallOneDoesNot() {
+    void onlyLargeWritesWaitForTheLargeWritesOfOtherPartitions() {
         var memory = new WorkMemory(1);
         var busyState = new MemoryState();
         var busy = evaluatorOf(busyState).sharing(memory);

@@ -162,7 +162,7 @@ class NodeMemoryTest {
     }
 
     @Test
-    void theWaitersOfOnePartitionLeaveLessForTheOthersUntilTheyAreGone() {
+    void theWaitersOfOnePartitionReduceTheMemoryOfOtherPartitionsUntilTheyLeave() {
         var busy = new Partition();
         var other = new Partition();
         for (int id = 1; heap.usedBytes(HeapShare.WAITERS) < LIMIT; id++) {

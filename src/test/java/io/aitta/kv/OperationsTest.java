@@ -25,7 +25,7 @@ class OperationsTest {
     }
 
     @Test
-    void whatCanMakeTheDataLargerIsKnownByItsBytes() {
+    void operationsThatCanAddDataAreRecognizedFromTheirEncoding() {
         assertThat(Operations.adds(Operations.set(KEY, KEY, SESSION))).isTrue();
         assertThat(Operations.adds(TestOperations.append(KEY, KEY, 0, 100, SESSION)))
                 .isTrue();
@@ -42,7 +42,7 @@ class OperationsTest {
     }
 
     @Test
-    void aTransactionAddsIfAnyOfItsWritesDoes() {
+    void aTransactionAddsDataIfAnyOfItsWritesDoes() {
         var delete = TransactionOperation.newBuilder()
                 .setDelete(TransactionOperation.Delete.newBuilder().setKey(KEY))
                 .build();
@@ -58,7 +58,7 @@ class OperationsTest {
     }
 
     @Test
-    void aRedisRequestAddsIfAnyOfItsCommandsDoes() {
+    void aRedisRequestAddsDataIfAnyOfItsCommandsDoes() {
         var delete = Commands.command("hdel", KEY, KEY);
         var set = Commands.command("hset", KEY, KEY, KEY);
 

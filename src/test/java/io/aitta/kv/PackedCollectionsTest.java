@@ -121,7 +121,7 @@ class PackedCollectionsTest {
     }
 
     @Test
-    void aCollectionIsUnpackedOneByteAboveTheLimitAndPackedAgainOnlyWhenItIsReplaced() {
+    void aCollectionIsUnpackedAboveTheLimitAndRepackedOnlyWhenItIsReplaced() {
         String fitting = "x".repeat(PackedRows.MAX_BYTES - 11);
         redis.call("hset k a 1 b " + fitting);
         assertThat(state.isPacked("k")).isTrue();

@@ -80,7 +80,7 @@ class RecordBytesTest {
     }
 
     @Test
-    void theBytesOfWhatClientsOfRedisNeedNeverChange() {
+    void theBytesOfRedisOperationsAndRepliesNeverChange() {
         var name = ByteString.copyFromUtf8("f");
         var value = ByteString.copyFromUtf8("v");
         var operation = Operation.newBuilder();

@@ -44,12 +44,12 @@ class Redis8DifferentialTest {
     private Path directory;
 
     @Test
-    void hashesAndManyStrings() throws IOException {
+    void hashAndMultiKeyStringCommandsMatchRedis8() throws IOException {
         compare(Current.REDIS_8, "", HASHES + "hpexpireat h1 900000000000# fields 2 f1 f2 <nx|xx|gt|lt>");
     }
 
     @Test
-    void whatValkeyAdds() throws IOException {
+    void valkeyExtensionsMatchValkey() throws IOException {
         compare(
                 Current.VALKEY,
                 "",
@@ -69,7 +69,7 @@ class Redis8DifferentialTest {
     }
 
     @Test
-    void stringsAndSortedSets() throws IOException {
+    void stringAndSortedSetCommandsMatchRedis8() throws IOException {
         compare(
                 Current.REDIS_8,
                 "",
@@ -88,7 +88,7 @@ class Redis8DifferentialTest {
     }
 
     @Test
-    void arrays() throws IOException {
+    void arrayCommandsMatchRedis8() throws IOException {
         compare(
                 Current.REDIS_8,
                 "",
@@ -106,7 +106,7 @@ class Redis8DifferentialTest {
     }
 
     @Test
-    void deletingAndReleasingEntries() throws IOException {
+    void deletingAndReleasingStreamEntriesMatchesRedis8() throws IOException {
         compare(
                 Current.REDIS_8,
                 "xgroup create s g1 0 mkstream;xgroup create s g2 0",
@@ -125,7 +125,7 @@ class Redis8DifferentialTest {
 
     /** The first id is in the future, so the later ones do not depend on the clock. */
     @Test
-    void idempotentEntries() throws IOException {
+    void idempotentStreamEntriesMatchRedis8() throws IOException {
         compare(
                 Current.REDIS_8,
                 "xadd s 99999999999999-0 f v;xcfgset s idmp-maxsize 3",
@@ -137,7 +137,7 @@ class Redis8DifferentialTest {
     }
 
     @Test
-    void invalidArguments() throws IOException {
+    void errorsForInvalidArgumentsMatchRedis8() throws IOException {
         compare(
                 Current.REDIS_8,
                 "xgroup create s g 0 mkstream",
@@ -157,7 +157,7 @@ class Redis8DifferentialTest {
 
     /** The hashes have other code for each range of lengths. */
     @Test
-    void digestsAndAutomaticIdsOfAnyLength() throws IOException {
+    void digestsAndAutomaticIdsMatchRedis8AtAnyValueLength() throws IOException {
         var random = new Random(1);
         var aitta = new MemoryRedis();
         try (var server = Current.REDIS_8.start(directory)) {

@@ -41,7 +41,7 @@ class Redis8Test {
                 "restorepart k 0 stream 0 replace 5 idempotency 1 1 0 0",
                 "follow start run 0"
             })
-    void needsClusterVersion2(String command) {
+    void newCommandsNeedClusterVersion2(String command) {
         redis.clusterVersion = 1;
         assertThat(redis.call(command)).asString().contains("needs cluster version 2");
         assertThat(redis.state.values()).isEmpty();

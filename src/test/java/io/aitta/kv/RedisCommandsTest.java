@@ -27,7 +27,7 @@ class RedisCommandsTest {
     private final MemoryState state = new MemoryState();
 
     @Test
-    void theLastFieldTakesTheKeyWithIt() {
+    void removingTheLastFieldRemovesTheKey() {
         assertThat(run("hset", H, "a", 1, "b", 2).getInteger()).isEqualTo(2);
         assertThat(run("hset", H, "b", 3, "c", 4).getInteger()).isEqualTo(1);
         assertThat(run("hdel", H, "a", "a", "x").getInteger()).isEqualTo(1);
@@ -39,7 +39,7 @@ class RedisCommandsTest {
     }
 
     @Test
-    void onlyMissingFieldsAreSetIfThatIsAskedFor() {
+    void onlyMissingFieldsAreSetOnRequest() {
         run("hset", H, "a", 1);
 
         assertThat(run("hsetnx", H, "a", 2)).isEqualTo(Replies.flag(false));
@@ -93,7 +93,7 @@ class RedisCommandsTest {
     }
 
     @Test
-    void aSetKeepsTheTimeToLiveOrNamesItsEnd() {
+    void aSetCanKeepTheTimeToLiveOrGiveAnExpiryTime() {
         run("set", H, 1, "PXAT", 1500);
         run("set", H, 2, "KEEPTTL");
         assertThat(state.values().get(H).getExpiresAtMillis()).isEqualTo(1500);
@@ -113,7 +113,7 @@ class RedisCommandsTest {
         "17179869184, 1.5, 17179869185.5",
         "1e-30, 0, 0"
     })
-    void decimalNumbersAreAddedAndWrittenAsRedisWritesThem(String value, String amount, String sum) {
+    void decimalNumbersAreAddedAndFormattedAsInRedis(String value, String amount, String sum) {
         run("set", "k", value);
         assertThat(run("incrbyfloat", "k", amount).getText()).isEqualTo(bytes(sum));
         assertThat(state.read("k")).contains(sum);
@@ -128,7 +128,7 @@ class RedisCommandsTest {
         "' 1', 1, NOT_A_NUMBER",
         "9e307, 9.9e307, OVERFLOW"
     })
-    void whatIsNoDecimalNumberOrTooLargeIsRejected(String value, String amount, ErrorReason reason) {
+    void anInvalidOrTooLargeDecimalNumberIsRejected(String value, String amount, ErrorReason reason) {
         run("set", "k", value);
         assertThat(run("incrbyfloat", "k", amount).getReason()).isEqualTo(reason.name());
         assertThat(state.read("k")).contains(value);
@@ -149,7 +149,7 @@ class RedisCommandsTest {
         "1200, LT, 1100, true",
         "1200, LT, 1200, false"
     })
-    void anotherTimeToLiveMayDependOnThePresentOne(long before, String option, long after, boolean applies) {
+    void aNewTimeToLiveCanDependOnTheCurrentTimeToLive(long before, String option, long after, boolean applies) {
         apply(Operations.set(H, H, before == 0 ? 0 : before - 1000, null));
 
         assertThat(run("pexpireat", H, after, option)).isEqualTo(Replies.flag(applies));
@@ -157,7 +157,7 @@ class RedisCommandsTest {
     }
 
     @Test
-    void aHashTooLargeToBeMovedAtOnceStaysWhereItIs() {
+    void aHashTooLargeToBeMovedAtOnceIsNotMoved() {
         for (String name : List.of("a", "b", "c", "d")) {
             run("hset", H, name, "x".repeat(Commands.MAX_BYTES / 3));
         }

@@ -54,7 +54,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void lists() {
+    void listCommandsMatchRedis() {
         compare(
                 """
                 <lpush|rpush|lpushx|rpushx> $k <$m|$M>
@@ -73,7 +73,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void sets() {
+    void setCommandsMatchRedis() {
         compare(
                 """
                 <sadd|sadd|srem> $k <$m|$M>
@@ -86,7 +86,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void sortedSets() {
+    void sortedSetCommandsMatchRedis() {
         compare(
                 """
                 zadd $k $Z
@@ -107,7 +107,7 @@ class RedisDifferentialTest {
 
     /** The sets are large enough for a {@link RankTree} of two levels. */
     @Test
-    void ranksInLargeSortedSets() {
+    void ranksInLargeSortedSetsMatchRedis() {
         compare(
                 """
                 <zadd $k $Z|zadd $k $s $m $s $m|zincrby $k $s $m|zrem $k $m $m|zpopmin $k $c$c|zpopmax $k $c$c>
@@ -121,7 +121,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void lexicographicalRanksInLargeSortedSets() {
+    void lexicographicalRanksInLargeSortedSetsMatchRedis() {
         compare(
                 """
                 <zadd $k $E|zadd $k 0 $m|zrem $k $m $m|zremrangebyrank $k $n>
@@ -133,7 +133,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void lexicographicalRanges() {
+    void lexicographicalRangesMatchRedis() {
         compare(
                 """
                 zadd $k 0 $m 0 $m 0 $m 0 $m 0 $m 0 $m
@@ -144,7 +144,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void streams() {
+    void streamCommandsMatchRedis() {
         compare(
                 """
                 xadd $k <|||maxlen 9|minid 1-$c> <1-*|1-*|1-$c> f $m
@@ -159,7 +159,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void bits() {
+    void bitCommandsMatchRedis() {
         compare(
                 """
                 <setbit $k $i 1|setbit $k $i 0|getbit $k $i|get $k|set $k $m$m$m>
@@ -173,7 +173,7 @@ class RedisDifferentialTest {
 
     /** Strings grow and shrink across the size above which they are chunked, and have gaps. */
     @Test
-    void largeStrings() {
+    void commandsOnLargeStringsMatchRedis() {
         compare(
                 """
                 <set $k $V|set $k $V keepttl|set $k $m|getset $k $V|append $k $V|del $k>
@@ -188,7 +188,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void hyperLogLogs() {
+    void hyperLogLogCommandsMatchRedis() {
         compare(
                 """
                 pfadd $k <|$v|$M|$M>
@@ -218,7 +218,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void geo() {
+    void geoCommandsMatchRedis() {
         compare(
                 """
                 geoadd $k <|||nx|xx> <|ch> $g $m $g $m $g $m $g $m $g $m $g $m
@@ -230,7 +230,7 @@ class RedisDifferentialTest {
     }
 
     @Test
-    void keysOfMixedTypes() {
+    void commandsOnKeysOfMixedTypesMatchRedis() {
         compare(
                 """
                 <rpush $k $M|sadd $k $M|zadd $k $Z|hset $k $m $m|set $k $m>

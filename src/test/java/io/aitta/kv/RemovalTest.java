@@ -19,7 +19,7 @@ class RemovalTest {
     private final MemoryState state = new MemoryState();
 
     @Test
-    void aRangeGoesWithWhatItsBatchWroteBeforeAndWithoutWhatItWritesAfter() {
+    void aRangeDeletionRemovesEarlierWritesOfItsBatchAndKeepsLaterWrites() {
         state.apply(1, set("a"), set("b"), set("c"));
         var outcomes = state.apply(
                 2,
@@ -45,7 +45,7 @@ class RemovalTest {
     }
 
     @Test
-    void operationsAfterARangeInTheSameBatchSeeNothingOfWhatWasStored() {
+    void operationsAfterARangeDeletionInTheSameBatchSeeNoStoredKeys() {
         state.apply(1, Operations.set(bytes("n"), bytes("41"), null));
         var outcomes = state.apply(
                 2, Operations.deleteRange(KeySpan.ALL, null), TestOperations.increment(bytes("n"), 1, 0, null));
@@ -53,7 +53,7 @@ class RemovalTest {
     }
 
     @Test
-    void aRangeThatCanHoldNoKeyIsNoWrite() {
+    void deletingARangeThatCanHoldNoKeyIsNotAWrite() {
         state.apply(1, set("a"));
         for (byte[] nothing : List.of(deleteRange("b", "a"), deleteRange("a", "a"))) {
             assertThat(state.apply(2, nothing).get(0).getDeleteRange().getVersion())
@@ -82,7 +82,7 @@ class RemovalTest {
     }
 
     @Test
-    void anEntryOfATimeThatItsKeyHasNoMoreIsDroppedAndTheKeyStays() {
+    void aStaleExpiryEntryIsDroppedAndItsKeyIsKept() {
         state.apply(1000, setFor("later", 10), setFor("never", 10), setFor("gone", 10), setFor("ranged", 10));
         state.apply(
                 1001, TestOperations.expire(bytes("later"), 100, null), TestOperations.expire(bytes("never"), 0, null));
@@ -96,7 +96,7 @@ class RemovalTest {
     }
 
     @Test
-    void aKeyWrittenEarlierInTheSameBatchIsNotRemovedForTheTimeItHadBefore() {
+    void aKeyRewrittenInTheSameBatchIsNotRemovedForItsFormerExpiryTime() {
         state.apply(1000, setFor("a", 10), setFor("b", 10), setFor("c", 10), setFor("d", 10));
         var outcomes = state.apply(
                 1010, set("a"), setFor("b", 5), deleteRange("c", "d"), Operations.removeExpired(100), setFor("d", 7));
@@ -123,7 +123,7 @@ class RemovalTest {
     }
 
     @Test
-    void atTheEndOfAllTimeAnEntryThatIsWrittenAgainSurvivesItsRemoval() {
+    void anExpiryEntryRewrittenAtTheMaximumTimeSurvivesItsRemoval() {
         state.apply(1000, setFor("a", -1));
         // The new value expires at once. Its entry in the expiry index equals the one that was just removed.
         state.apply(Long.MAX_VALUE, Operations.removeExpired(1), setFor("a", 5));
@@ -134,14 +134,14 @@ class RemovalTest {
     }
 
     @Test
-    void removingNothingIsNoWrite() {
+    void removingNothingIsNotAWrite() {
         assertThat(removeExpired(1000, 10).getRemoveExpired())
                 .isEqualTo(Outcome.getDefaultInstance().getRemoveExpired());
         assertThat(state.revision).isZero();
     }
 
     @Test
-    void aRemovalWithoutALimitOrWithTooLargeAOneIsNoOperation() {
+    void aRemovalWithALimitOutOfRangeIsRejectedAsMalformed() {
         for (int limit : new int[] {0, -1, OperationType.MAX_LOOKED_AT + 1}) {
             assertThat(removeExpired(1, limit).getRejected().getReason()).isEqualTo(ErrorReason.MALFORMED_OPERATION);
         }

@@ -14,7 +14,7 @@ class RowBatchTest {
     private static final int KEYS = 12;
 
     @Test
-    void overlaysReadLikeAMapToWhichTheirWritesWereApplied() {
+    void overlaysReadLikeAMapWithTheSameWrites() {
         for (long seed = 0; seed < 300; seed++) {
             var random = new Random(seed);
             var model = new TreeMap<Integer, Integer>();

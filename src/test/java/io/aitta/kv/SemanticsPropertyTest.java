@@ -94,7 +94,7 @@ class SemanticsPropertyTest {
     record Sent(long timestampMillis, List<byte[]> operations) {}
 
     @Property(tries = 1000, shrinking = ShrinkingMode.BOUNDED)
-    void everySequenceOfOperationsMeansWhatTheModelSays(@ForAll("steps") List<Step> steps)
+    void everySequenceOfOperationsAgreesWithTheModel(@ForAll("steps") List<Step> steps)
             throws ReferenceModel.RejectedByModel {
         var model = new ReferenceModel();
         var steady = new MemoryState();

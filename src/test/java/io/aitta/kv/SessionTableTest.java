@@ -69,7 +69,7 @@ class SessionTableTest {
     }
 
     @Test
-    void anAcknowledgedSequenceIsRejectedForEver() {
+    void anAcknowledgedSequenceIsRejectedForever() {
         var first = set("k", "1", stamp("c", 1, 1));
         version(first);
         version(set("k", "2", stamp("c", 2, 2)));
@@ -117,7 +117,7 @@ class SessionTableTest {
     }
 
     @Test
-    void theSessionUnusedForLongestIsForgottenAndRejectedWhenItComesBack() {
+    void theLeastRecentlyUsedSessionIsEvictedAndThenRejected() {
         var old = set("k", "old", started("old", 1, 100));
         state.apply(1000, old);
         state.apply(1001, set("k", "a", started("a", 1, 200)));
@@ -132,7 +132,7 @@ class SessionTableTest {
     }
 
     @Test
-    void aNewSessionFromTheFloorOnIsAccepted() {
+    void aNewSessionThatStartsAtTheFloorIsAccepted() {
         for (int i = 0; i < 4; i++) {
             state.apply(1000 + i, set("k", "x", started("s" + i, 1, 100 + i)));
         }
@@ -163,7 +163,7 @@ class SessionTableTest {
     }
 
     @Test
-    void tooManyOutcomesOfAllSessionsForgetTheOldestSession() {
+    void tooManyOutcomesOfAllSessionsEvictTheOldestSession() {
         for (int session = 0; session < 3; session++) {
             for (int i = 1; i <= 3; i++) {
                 state.apply(1000 + session, set("k", "x", started("s" + session, i, 100)));
@@ -219,7 +219,7 @@ class SessionTableTest {
     }
 
     @Test
-    void laterSequencesCannotLockOutTheFirstThatIsNotAcknowledged() {
+    void laterSequencesCannotLockOutTheFirstUnacknowledgedSequence() {
         for (int i = 2; i <= 1 + FEW.outcomesPerSession(); i++) {
             version(set("k", "" + i, stamp("c", i, 1)));
         }
@@ -253,7 +253,7 @@ class SessionTableTest {
     }
 
     @Test
-    void tooManyBytesOfAllSessionsForgetTheOldestSession() {
+    void tooManyBytesOfAllSessionsEvictTheOldestSession() {
         var some = new MemoryState(new SessionTable.Limits(100, 100, 100, 1000, 300, 700));
         some.apply(1000, Operations.set(bytes("k"), bytes("x".repeat(250)), null));
         for (int i = 0; i < 4; i++) {
@@ -383,7 +383,7 @@ class SessionTableTest {
      * rows.
      */
     @Property(tries = 300)
-    void nothingIsAppliedTwiceAndARestartChangesNothing(@ForAll("stamps") List<SessionStamp> stamps) {
+    void noOperationIsAppliedTwiceEvenAcrossARestart(@ForAll("stamps") List<SessionStamp> stamps) {
         var steady = new MemoryState(FEW);
         var restarted = new MemoryState(FEW);
         Set<String> applied = new HashSet<>();

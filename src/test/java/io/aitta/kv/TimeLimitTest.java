@@ -72,14 +72,14 @@ class TimeLimitTest {
     }
 
     @Test
-    void lookupsInMissingSetsEnd() {
+    void lookupsInMissingSetsAreSubjectToTheTimeLimit() {
         redis.call("sadd k" + IntStream.range(0, 10).mapToObj(i -> " " + i).collect(Collectors.joining()));
         redis.state.tickNanos = TICK_NANOS;
         assertThat(redis.call("zdiff 11 k" + " missing".repeat(10))).asString().contains(TOO_SLOW);
     }
 
     @Test
-    void matchingALongMemberEnds() {
+    void matchingALongMemberIsSubjectToTheTimeLimit() {
         redis.call("sadd k " + "a".repeat(450_000));
         redis.state.tickNanos = TICK_NANOS;
         assertThat(redis.call("sscan k 0 match *ab")).asString().contains(TOO_SLOW);

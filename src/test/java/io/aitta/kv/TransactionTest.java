@@ -20,7 +20,7 @@ class TransactionTest {
     private final MemoryState state = new MemoryState();
 
     @Test
-    void eachWriteSeesThoseBeforeItAndHasItsOwnResult() {
+    void eachWriteSeesEarlierWritesAndHasItsOwnResult() {
         var results = apply(1, set("a", "1"), increment("a", 4), append("a", "0"), get("a"), delete("a"), get("a"))
                 .getTransaction()
                 .getResultsList();
@@ -58,7 +58,7 @@ class TransactionTest {
     }
 
     @Test
-    void aRejectedWriteUndoesAllBeforeItAndIsNamedByItsPlace() {
+    void aRejectedWriteUndoesAllEarlierWritesAndIsNamedByItsPosition() {
         state.apply(1, Operations.set(bytes("a"), bytes("x"), null), Operations.set(bytes("b"), bytes("y"), null));
         var outcomes = state.apply(
                 2,
@@ -84,7 +84,7 @@ class TransactionTest {
     }
 
     @Test
-    void theElseOperationsAreNamedAsSuch() {
+    void aRejectionSaysThatTheOperationIsInTheElseBranch() {
         var never = Compare.newBuilder()
                 .setKey(bytes("a"))
                 .setCondition(Condition.newBuilder().setExists(true));
@@ -102,7 +102,7 @@ class TransactionTest {
     }
 
     @Test
-    void aReadOnlyTransactionIsNoWrite() {
+    void aReadOnlyTransactionIsNotAWrite() {
         state.apply(1000, Operations.set(bytes("a"), bytes("1"), 10, null));
         var outcome = apply(1005, get("a"), expire("missing", 10), expire("a", 5), get("missing"))
                 .getTransaction();

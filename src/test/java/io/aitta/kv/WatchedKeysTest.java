@@ -143,7 +143,7 @@ class WatchedKeysTest {
                 "set k 1, delete-range a z",
                 "rpush k a, delete-range a z"
             })
-    void aMissingKeyThatComesAndGoesAbortsTheTransactionButNotItsRetry(String steps) {
+    void aMissingKeyThatIsCreatedAndDeletedAbortsTheTransactionButNotItsRetry(String steps) {
         var watched = partition.watch("k");
 
         partition.run(steps);
@@ -174,7 +174,7 @@ class WatchedKeysTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"sweep", "del k", "flushdb", "rpush other a, delete-range l z", "set other 1, del other"})
-    void aKeyThatHasExpiredBeforeTheWatchIsNotWrittenBy(String steps) {
+    void aKeyThatExpiredBeforeTheWatchDoesNotAbortTheTransaction(String steps) {
         partition.run("set k 1 px 5, wait");
         var watched = partition.watch("k");
 
@@ -225,7 +225,7 @@ class WatchedKeysTest {
     }
 
     @Test
-    void aNewPrimaryAbortsOnlyIfItCannotKnow() {
+    void aNewPrimaryAbortsATransactionOnlyIfItCannotRuleOutAChange() {
         partition.run("set existing 1");
         var existing = partition.watch("existing");
         var beforeTheWrites = partition.watch("k");

@@ -43,7 +43,7 @@ class AbortSweepTest {
     /** The watchdog can also fire between allocations, such as at a call or return that has no values. */
     @Test
     @Tag("slow")
-    void aScriptSurvivesAnAbortFromAnotherThreadAtAnyMoment() {
+    void aScriptSurvivesAnAbortFromAnotherThreadAtAnyTime() {
         byte[] source = ("local function none() end local function tail() return gcinfo() end"
                         + " local co = coroutine.wrap(function() while true do coroutine.yield() end end)"
                         + " redis.arm() while true do none() tail() for i = 1, 9 do gcinfo() none() end co() end")

@@ -39,7 +39,7 @@ class ConcurrentScriptsTest {
     }
 
     @Test
-    void hogsThatCannotBeStoppedAreBoundedAndASmallScriptStillRuns() {
+    void unstoppableScriptsAreBoundedAndASmallScriptStillRuns() {
         var hogs = IntStream.range(0, 6).mapToObj(i -> hold(28)).toList();
         assertThat(hogs.get(5).getNow("still running")).startsWith(ABORTED);
         assertThat(run("return tostring(#('x'):rep(1e5))")).isEqualTo("100000");

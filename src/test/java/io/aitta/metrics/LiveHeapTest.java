@@ -22,7 +22,7 @@ class LiveHeapTest {
     }
 
     @Test
-    void theJvmReportsWhatHasSurvivedItsLastCollection() {
+    void theJvmReportsTheLiveHeapAfterItsLastCollection() {
         var survivor = new byte[16 << 20];
         System.gc();
         assertThat(new LiveHeap.LastCollection().getAsLong())

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class LoadHistoryTest {
     @Test
-    void ofAnHourEveryFifthSecondOfTheLastFifteenMinutesIsKept() {
+    void theHistoryKeepsOneSampleEveryFiveSecondsForFifteenMinutes() {
         var history = new LoadHistory();
         LongStream.rangeClosed(0, 3_600)
                 .forEach(second -> history.sample(

@@ -58,7 +58,7 @@ class RequestMetricsTest {
     }
 
     @Test
-    void namesThatNoTableHasMakeNoLabels() {
+    void unknownTableNamesCreateNoLabels() {
         for (int i = 0; i < 100; i++) {
             get.ended("made-up-" + i, Outcome.REJECTED, MILLI);
         }
@@ -80,7 +80,7 @@ class RequestMetricsTest {
     }
 
     @Test
-    void totalsTellReadsFromWritesAndLeaveFailuresOut() {
+    void totalsSeparateReadsFromWritesAndExcludeFailures() {
         get.ended("a", Outcome.OK, MILLI);
         get.ended("a", Outcome.LATE, MILLI);
         set.ended("a", Outcome.OK, MILLI);

@@ -17,13 +17,13 @@ class SlowLogTest {
     }
 
     @Test
-    void theThresholdIsSlow() {
+    void aRequestAtTheThresholdCountsAsSlow() {
         assertThat(log.isSlow(TimeUnit.MILLISECONDS.toNanos(100))).isTrue();
         assertThat(log.isSlow(TimeUnit.MILLISECONDS.toNanos(100) - 1)).isFalse();
     }
 
     @Test
-    void theOldestGo() {
+    void theOldestRequestsAreEvicted() {
         for (int millis = 101; millis <= 105; millis++) {
             log.add(request("t", millis), null);
         }

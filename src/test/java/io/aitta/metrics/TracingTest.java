@@ -52,7 +52,7 @@ class TracingTest {
     }
 
     @Test
-    void aRequestOfATraceIsASpanOfItWithItsStagesBelow() {
+    void aTracedRequestIsASpanWithItsStagesAsChildren() {
         try (var tracing = Tracing.to(exporter, 0, "n1")) {
             tracing.ended(request(new WriteStages(1, 2, 3, 4)), "00-" + TRACE + "-" + PARENT + "-01", true);
         }
@@ -92,7 +92,7 @@ class TracingTest {
     }
 
     @Test
-    void itIsOffUnlessAnEndpointIsSet() {
+    void tracingIsOffUnlessAnEndpointIsSet() {
         assertThat(Tracing.of(TestSettings.with(Map.of()), "n1").isOn()).isFalse();
     }
 

@@ -23,7 +23,7 @@ class TrafficWindowTest {
     }
 
     @Test
-    void oneLookTellsNothing() {
+    void oneSampleYieldsNoTraffic() {
         at(1, totals(5, 5, 5));
         assertThat(window.traffic()).isEmpty();
     }
@@ -48,7 +48,7 @@ class TrafficWindowTest {
     }
 
     @Test
-    void aTableThatWasMadeAnewIsNeverBelowZero() {
+    void aRecreatedTableNeverHasNegativeTraffic() {
         at(0, totals(100, 0, 9));
         at(1, totals(1, 0, 0));
         assertThat(window.traffic().get("t").getReads(2)).isZero();

@@ -19,7 +19,7 @@ class BootstrapIT {
     final Stage stage = new Stage();
 
     @Test
-    void seedsThatEachListThemselvesFirstBootstrapOneClusterAndAnyMajorityRestartsIt() throws IOException {
+    void seedsThatEachListThemselvesFirstBootstrapOneCluster() throws IOException {
         var cluster = stage.cluster(Cluster.Plan.of(3));
         var n1 = cluster.node(1);
         var n2 = cluster.node(2);
@@ -58,7 +58,7 @@ class BootstrapIT {
     }
 
     @Test
-    void withoutItsMajorityANodeIsAliveButNotReadyAndOneThatComesBackIsEnough() {
+    void aNodeIsAliveButNotReadyUntilItsMajorityReturns() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var n1 = cluster.node(1);
         var n2 = cluster.node(2);

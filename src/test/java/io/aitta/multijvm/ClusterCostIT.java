@@ -43,7 +43,7 @@ class ClusterCostIT {
     private record Reading(long atNanos, long sentBytes, Duration cpu) {}
 
     @Test
-    void measureAnIdleClusterAndARepair() throws Exception {
+    void measuresTheCostOfAnIdleClusterAndOfARepair() throws Exception {
         int nodes = Integer.getInteger("aitta.cost.nodes");
         // A dozen JVMs that start on a few cores pause for seconds. This does not change what they send.
         var plan = Cluster.Plan.of(nodes);

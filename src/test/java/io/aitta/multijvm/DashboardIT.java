@@ -96,7 +96,7 @@ class DashboardIT {
     // ---- what it shows -------------------------------------------------------------------------------------------
 
     @Test
-    void itShowsNodesTablesAndReplicasAsTheTopologyHasThem() {
+    void theDashboardShowsTheNodesTablesAndReplicasOfTheTopology() {
         var table = stage.ownTable();
         open();
         // The epoch may still change shortly after tables were created or dropped.
@@ -143,7 +143,7 @@ class DashboardIT {
     }
 
     @Test
-    void itChartsTheTraffic() {
+    void theDashboardChartsTheTraffic() {
         try (var traffic = new Traffic(cluster.client(CLIENT_LIMIT).table(stage.ownTable()), 2, 100)) {
             open();
             page.await(
@@ -157,7 +157,7 @@ class DashboardIT {
     }
 
     @Test
-    void itOpensWithHistoryAndShowsVersionsCpuMemoryAndTheLastBackup() {
+    void theDashboardOpensWithHistoryVersionsCpuMemoryAndTheLastBackup() {
         var info = URI.create(pageOf(cluster.node(1)) + "aitta/v1/info?history=true");
         Await.until(
                 "the nodes have a history",
@@ -245,7 +245,7 @@ class DashboardIT {
     }
 
     @Test
-    void aKeyThatLooksLikeMarkupIsShownAsTheTextItIs() {
+    void aKeyThatLooksLikeMarkupIsShownAsText() {
         var table = stage.ownTable();
         var nasty = "<img src=x onerror=\"alert('key')\">";
         var client = cluster.client(CLIENT_LIMIT).table(table);
@@ -279,7 +279,7 @@ class DashboardIT {
     }
 
     @Test
-    void aCollectionIsATableWithPages() {
+    void aCollectionIsShownAsAPagedTable() {
         var table = stage.ownTable();
         var client = cluster.client(CLIENT_LIMIT).table(table);
         var scores = new ArrayList<>(List.of("ZADD", "zset"));
@@ -330,7 +330,7 @@ class DashboardIT {
     }
 
     @Test
-    void moreKeysThanAPageHoldsAreReadPageByPageEachOnce() {
+    void pagingShowsEveryKeyOnce() {
         var table = stage.ownTable();
         var client = cluster.client(CLIENT_LIMIT).table(table);
         for (int i = 0; i < 70; i++) {
@@ -347,7 +347,7 @@ class DashboardIT {
     // ---- how it is used ------------------------------------------------------------------------------------------
 
     @Test
-    void itCanBeUsedWithTheKeyboardAlone() {
+    void theDashboardCanBeUsedWithTheKeyboardAlone() {
         open();
         page.press("Tab");
         assertThat(focused()).isEqualTo("skip");
@@ -389,7 +389,7 @@ class DashboardIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"light", "dark"})
-    void itIsReadableInBothThemesAndFitsAPhone(String theme) throws IOException {
+    void theDashboardIsReadableInBothThemesAndFitsAPhone(String theme) throws IOException {
         page.prefer(theme);
         open();
         assertThat(tooPale()).isEmpty();

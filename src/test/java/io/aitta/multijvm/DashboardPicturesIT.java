@@ -44,7 +44,7 @@ class DashboardPicturesIT {
     Path dir;
 
     @Test
-    void thePicturesOfTheReadme() {
+    void takesTheScreenshotsForTheReadme() {
         var cluster = stage.cluster(Cluster.Plan.of(3)
                         .with("aitta.slow-log.threshold=40ms", "aitta.replica.snapshot-bandwidth=1MiB"))
                 .start();

@@ -100,7 +100,7 @@ class DiskFaultsIT {
     }
 
     @Test
-    void theOthersTakeOverFromANodeWhoseDiskHangsAndItsProbesSaySo() {
+    void otherNodesTakeOverFromANodeWhoseDiskHangs() {
         var table = table(Load.DEADLINE);
         try (var load = load()) {
             cluster.diskOf(victim).freeze();
@@ -142,7 +142,7 @@ class DiskFaultsIT {
     }
 
     @Test
-    void theOthersContinueWithoutANodeWhoseDiskHasFailedAndItRejoinsAfterAReboot() {
+    void aNodeWhoseDiskHasFailedIsBypassedAndRejoinsAfterAReboot() {
         try (var load = load()) {
             cluster.diskOf(victim).fail();
             Probes.awaitFailure(victim, "/ready", "the journal cannot be written: ");
@@ -157,7 +157,7 @@ class DiskFaultsIT {
     }
 
     @Test
-    void theOthersContinueWithoutANodeWhoseDiskIsFullAndItRecoversWhenThereIsSpace() {
+    void aNodeWhoseDiskIsFullIsBypassedAndRecoversWhenSpaceIsFreed() {
         var table = table(DEADLINE);
         writeValues(table, 2);
         cluster.diskOf(victim).fill();

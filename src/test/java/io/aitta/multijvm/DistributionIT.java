@@ -137,7 +137,7 @@ class DistributionIT {
     }
 
     @Test
-    void onAnotherPlatformTheErrorNamesTheSupportedOnes() {
+    void theErrorOnAnUnsupportedPlatformNamesTheSupportedPlatforms() {
         // With this variable, RocksDB behaves as on Alpine.
         var result = quickstart("unsupported", Map.of("ROCKSDB_MUSL_LIBC", "true"));
         assertThat(result.err())

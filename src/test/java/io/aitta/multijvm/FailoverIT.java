@@ -39,7 +39,7 @@ class FailoverIT {
     }
 
     @Test
-    void killNine() {
+    void writesResumeSoonAfterANodeIsKilled() {
         var victim = cluster.withMostPrimaries();
         try (var gaps = new WriteGaps(cluster, tableName, cluster.allBut(victim))) {
             cluster.kill(victim);
@@ -63,7 +63,7 @@ class FailoverIT {
 
     /** The first cut is so long that TCP would retransmit only 11 s after it. */
     @Test
-    void aPartitionThatMovesFromTheOrchestratorToAnotherNode() {
+    void writesResumeSoonWhenANetworkPartitionMovesToAnotherNode() {
         var first = cluster.orchestrator();
         var second = cluster.allBut(first).get(0);
         int restarts = cluster.restarts();

@@ -25,7 +25,7 @@ class GrowthTest {
     }
 
     @Test
-    void oneStepIsNoLeak() {
+    void oneStepIsNotALeak() {
         for (int step = 0; step < 40; step++) {
             int at = step;
             assertThat(of(40, round -> round < at ? 100 : 200).keepsGrowing()).isFalse();

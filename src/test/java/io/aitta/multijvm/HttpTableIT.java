@@ -51,7 +51,7 @@ class HttpTableIT {
     private final Stage stage = new Stage();
 
     @Test
-    void everyLinePrintsWhatTheTableSaysAndNoneIsMissing() throws IOException {
+    void everyLineOfTheTablePrintsItsDocumentedOutputAndNoneIsMissing() throws IOException {
         Prerequisites.require(run("curl --version").matches("(?s)curl (7\\.(8[4-9]|9)|[89]).*"), "curl 7.84 or later");
         var cluster = stage.shared(Cluster.Plan.of(3));
         var node = cluster.node(1);

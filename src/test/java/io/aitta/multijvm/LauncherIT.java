@@ -46,7 +46,7 @@ class LauncherIT {
     }
 
     @Test
-    void theArchiveSurvivesAKilledWriterAndConcurrentCommandsAndIsDroppedWhenItNoLongerFits() throws IOException {
+    void theCdsArchiveSurvivesAKilledWriterAndIsDroppedWhenItIsStale() throws IOException {
         // The marker of a failed dump saves the time of writing the nodes' archive, which QuickstartIT covers.
         Files.createFile(installation.home().resolve("aitta-node.jsa"));
         try (var quickstart =

@@ -113,7 +113,7 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void aPipelineThatIsSentBeforeAnyReplyIsReadSucceedsWithinTheBudgetAndFailsBeyondIt() {
+    void aPipelineWithUnreadRepliesSucceedsWithinTheBudgetAndFailsBeyondIt() {
         String value = "v".repeat(100_000);
         var client = redis();
         client.call("SET", "big", value);
@@ -136,7 +136,7 @@ class MemoryBudgetIT {
 
     /** The small reads make the node expect more of them, so that it starts many at a time. */
     @Test
-    void largeReadsAfterSmallOnesAreNeverRead() {
+    void theNodeSurvivesUnreadLargeRepliesAfterSmallReplies() {
         writeLargeValues();
         var clients = IntStream.range(0, 16).mapToObj(i -> redis()).toList();
         for (var client : clients) {
@@ -149,7 +149,7 @@ class MemoryBudgetIT {
 
     /** Each reply is 500 KB on the wire, and 10 MB of objects. */
     @Test
-    void smallWritesHaveHugeReplies() {
+    void theNodeSurvivesSmallWritesWithHugeReplies() {
         var client = redis();
         var sha = client.call(
                 "SCRIPT",
@@ -160,14 +160,14 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void patternsCompileToMoreThanTheHeap() {
+    void theNodeSurvivesPatternsThatCompileToMoreThanTheHeap() {
         var words = new ArrayList<>(List.of("CONFIG", "GET", "save"));
         words.addAll(Collections.nCopies(1500, "a".repeat(4096)));
         assertThat(redis().call(words.toArray(String[]::new))).isEqualTo(List.of("save", ""));
     }
 
     @Test
-    void redisRequestsAndTransactionsStayIncomplete() throws IOException {
+    void theNodeSurvivesIncompleteRedisRequestsAndTransactions() throws IOException {
         byte[] request = join(ascii("*2\r\n$4\r\nECHO\r\n$8000000\r\n"), new byte[7_000_000]);
         byte[] transaction = ascii("MULTI\r\n" + "PING\r\n".repeat(39_000));
         for (int i = 0; i < 40; i++) {
@@ -177,7 +177,7 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void unauthenticatedClientsLeaveStreamsAndMessagesIncomplete() throws IOException {
+    void theNodeSurvivesIncompleteStreamsAndMessagesOfUnauthenticatedClients() throws IOException {
         byte[] padding = field("padding", "x".repeat(4000));
         byte[] headersOnly = streams(1000, id -> frame(HEADERS, END_HEADERS, id, HEALTH_CHECK, padding));
         byte[] hugeMessages = streams(
@@ -194,7 +194,7 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void aMessageDecodesToMoreThanTheHeap() throws IOException {
+    void theNodeSurvivesAMessageThatDecodesToMoreThanTheHeap() throws IOException {
         var fields = new ByteArrayOutputStream();
         var out = CodedOutputStream.newInstance(fields);
         for (int number = 100; number < 1_700_000; number++) {
@@ -219,7 +219,7 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void largeReadsMeetZeroWindows() throws IOException {
+    void theNodeSurvivesLargeReadsWithZeroFlowControlWindows() throws IOException {
         writeLargeValues();
         var multiGet = MultiGetRequest.newBuilder().setTable(table);
         var session = PipelineRequest.newBuilder();
@@ -234,7 +234,7 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void scansMeetZeroWindows() throws IOException {
+    void theNodeSurvivesScansWithZeroFlowControlWindows() throws IOException {
         writeLargeValues();
         var scan = ScanRequest.newBuilder().setTable(table).build();
         attackGrpc(calls("Scan", id -> scan));
@@ -243,7 +243,7 @@ class MemoryBudgetIT {
     }
 
     @Test
-    void watchesMeetZeroWindows() throws IOException {
+    void theNodeSurvivesWatchesWithZeroFlowControlWindows() throws IOException {
         var watch = WatchRequest.newBuilder()
                 .setTable(table)
                 .setKey(get(0).getKey())

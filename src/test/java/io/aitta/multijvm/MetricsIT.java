@@ -84,7 +84,7 @@ class MetricsIT {
     }
 
     @Test
-    void everyMetricIsOnThePageAndEveryOneOnThePageExists() throws Exception {
+    void theDocumentationListsExactlyTheExistingMetrics() throws Exception {
         var cluster = stage.shared(Cluster.Plan.of(3));
         String table = stage.ownTable();
         try (AittaClient client = cluster.client(LIMIT)) {

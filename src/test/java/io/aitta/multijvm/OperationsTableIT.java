@@ -84,7 +84,7 @@ class OperationsTableIT {
     private final Stage stage = new Stage();
 
     @Test
-    void everyLinePrintsWhatTheTableSays(@TempDir Path backups) throws IOException {
+    void everyLineOfTheTablePrintsItsDocumentedOutput(@TempDir Path backups) throws IOException {
         List<Row> rows = rows();
         var cluster = stage.cluster(Cluster.Plan.of(3)).start();
         cluster.awaitWhole();

@@ -23,7 +23,7 @@ class PausedNodeIT {
     final Stage stage = new Stage();
 
     @Test
-    void aNodePausedUntilItWasRemovedReadsNothingStaleLosesNothingAndComesBackByItself() {
+    void aNodePausedUntilItsRemovalServesNoStaleReadAndRejoinsByItself() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var table = stage.ownTable();
         try (var load = Load.on(cluster, table, stage.random())) {

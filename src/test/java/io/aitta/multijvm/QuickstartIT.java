@@ -33,7 +33,7 @@ class QuickstartIT {
     }
 
     @Test
-    void theTwoLinesOfTheReadmeEndWithHelloAndLeaveOnlyTheCdsArchivesBehind() {
+    void theReadmeQuickstartPrintsHelloAndLeavesOnlyTheCdsArchivesBehind() {
         int port = QuickstartPorts.free(3);
         try (var quickstart = quickstart(port)) {
             Installation.awaitReady(quickstart);
@@ -55,7 +55,7 @@ class QuickstartIT {
     }
 
     @Test
-    void theStatusIsThatOfTheLastCommandAndAKeptDirectoryIsThereTheNextTime() {
+    void theExitStatusIsThatOfTheLastCommandAndAKeptDirectoryIsReused() {
         var data = dir.resolve("data").toString();
         try (var first = quickstart(QuickstartPorts.free(1), "--nodes", "1", "--data-dir", data)) {
             var result = first.feed("set greeting hello\nfrobnicate\n").result();
@@ -73,7 +73,7 @@ class QuickstartIT {
     }
 
     @Test
-    void whenItIsTerminatedItsNodesExitWithIt() {
+    void terminatingTheQuickstartStopsItsNodes() {
         try (var quickstart = quickstart(QuickstartPorts.free(1), "--nodes", "1")) {
             Installation.awaitReady(quickstart);
             var processes = quickstart.descendants();

@@ -57,7 +57,7 @@ class RecoverIT {
     final Stage stage = new Stage();
 
     @Test
-    void aPartitionWithoutItsMajorityRecoversFromTheSurvivorAndReturningNodesCannotUndoIt() {
+    void aForcedRecoveryFromTheSurvivorIsNotUndoneByReturningNodes() {
         var cluster = stage.cluster(Cluster.Plan.of(4).withCuttableLinks()).start();
         cluster.awaitWhole();
         var client = cluster.client(LONG_TIMEOUT);

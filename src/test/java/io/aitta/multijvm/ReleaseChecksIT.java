@@ -68,7 +68,7 @@ class ReleaseChecksIT {
     }
 
     @Test
-    void itOverwritesNothing() {
+    void theReleaseScriptOverwritesNothing() {
         assertRejected("deploy/release --output docs", "docs is not an empty directory");
     }
 

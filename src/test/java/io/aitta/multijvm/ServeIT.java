@@ -37,7 +37,7 @@ class ServeIT {
     // ---- it does not start ---------------------------------------------------------------------------------------
 
     @Test
-    void aDirectoryInUseIsRejectedWithTheProcessThatHasIt() {
+    void aDirectoryInUseIsRejectedWithTheProcessThatHoldsIt() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var node = cluster.node(1);
         var second = serve("--data-dir", node.dataDir().toString());
@@ -108,7 +108,7 @@ class ServeIT {
     }
 
     @Test
-    void corruptFilesAreNamedAndWithTheirCopiesTheNodeServesAgain() throws IOException {
+    void corruptFilesAreNamedAndTheNodeServesAgainOnceTheyAreRestored() throws IOException {
         var cluster = stage.cluster(Cluster.Plan.of(1)).start();
         var node = cluster.node(1);
         cluster.client(CLIENT_LIMIT)

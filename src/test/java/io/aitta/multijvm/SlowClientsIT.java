@@ -146,7 +146,7 @@ class SlowClientsIT {
     }
 
     @Test
-    void aClientThatCancelsEveryCallHarmsNobodyElse() {
+    void aClientThatCancelsEveryCallDoesNotAffectOtherClients() {
         var connection = open(cluster.node(1));
         var ended = new AtomicInteger();
         var request = GetRequest.newBuilder()

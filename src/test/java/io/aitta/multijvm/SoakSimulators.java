@@ -36,16 +36,16 @@ final class SoakSimulators implements AutoCloseable {
 
     /** Each begins at {@link io.aitta.Tier#firstSeed}, or has jqwik properties. */
     private static final List<Simulator> ALL = List.of(
-            new Simulator("sim.SimulationTest", "keepsItsPromisesInEveryWorld"),
-            new Simulator("sim.ClusterSimulationTest", "everythingBecomesAsThePlanWantsItAndNothingIsLostOnTheWay"),
+            new Simulator("sim.SimulationTest", "allInvariantsHoldForEverySeed"),
+            new Simulator("sim.ClusterSimulationTest", "theClusterConvergesToThePlanWithoutLosingData"),
             new Simulator("sim.ClusterSimulationTest", "nodesThatLoseTheirDisksRejoinWithoutAForgottenVoteOrEntry"),
             new Simulator("sim.ClusterScaleTest", "*"),
-            new Simulator("partition.replica.ShellSimulationTest", "keepsItsPromisesInEveryWorld"),
-            new Simulator("partition.routing.LaneSimulationTest", "keepsItsPromisesInEveryWorld"),
+            new Simulator("partition.replica.ShellSimulationTest", "allInvariantsHoldForEverySeed"),
+            new Simulator("partition.routing.LaneSimulationTest", "allInvariantsHoldForEverySeed"),
             new Simulator("storage.rocksdb.RowCacheTest", "readersAndRocksDbAgreeWithAModel"),
             new Simulator("storage.journal.SegmentFaultsTest", "theLogAgreesWithItsModelForManySeeds"),
             new Simulator(
-                    "topology.membership.SeedElectionTest", "whoeverStartsWhenAndWhateverIsSlowThereIsOneCluster"),
+                    "topology.membership.SeedElectionTest", "oneClusterFormsForAnyStartOrderAndDelays"),
             new Simulator("storage.rocksdb.ApplyPropertyTest", "*"),
             new Simulator("kv.SemanticsPropertyTest", "*"),
             new Simulator("topology.balancer.PlannerPropertyTest", "*"));

@@ -39,7 +39,7 @@ class SplitIT {
     }
 
     @Test
-    void noRequestFails() {
+    void noRequestFailsWhileATableSplits() {
         try (var load = Load.on(cluster, TABLE, stage.random(), Duration.ofSeconds(10))) {
             load.takeSlowest();
             load.awaitProgress();
@@ -59,7 +59,7 @@ class SplitIT {
     }
 
     @Test
-    void nothingIsLostOrDoneTwiceWhileNodesAreKilled() {
+    void noWriteIsLostOrAppliedTwiceWhileNodesAreKilled() {
         try (var load = Load.on(cluster, TABLE, stage.random())) {
             killWhileSplitting(cluster.withMostPrimaries(), 8, load);
             killWhileSplitting(cluster.orchestrator(), 64, load);

@@ -37,7 +37,7 @@ class SplitNetworkIT {
     final Stage stage = new Stage();
 
     @Test
-    void theMajorityServesTheMinorityRejectsAndAllAgreeOnceTheLinkIsHealed() {
+    void onlyTheMajorityServesAndAllNodesAgreeOnceTheLinkIsHealed() {
         var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
         var table = stage.ownTable();
         try (var load = Load.on(cluster, table, stage.random())) {

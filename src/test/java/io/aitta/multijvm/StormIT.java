@@ -25,7 +25,7 @@ class StormIT {
     final Stage stage = new Stage();
 
     @Test
-    void whateverHappensNothingAcknowledgedIsLostOrDoneTwiceAndNothingStaleIsRead() {
+    void randomFaultsCauseNoLostWriteNoDuplicateWriteAndNoStaleRead() {
         var cluster = stage.cluster(Cluster.Plan.of(4)
                         .withCuttableLinks()
                         .with(

@@ -48,7 +48,7 @@ class AittaNodeTest {
     }
 
     @Test
-    void aNodeKeepsItsDataAndPortsOverARestartOfItsOwnAndItsDataOverClosing() throws Exception {
+    void aNodeKeepsItsDataAndPortsAcrossARestartAndItsDataAcrossAClose() throws Exception {
         var builder = AittaNode.builder().dataDir(dir);
         int redisPort;
         try (var node = start(builder).awaitReady(TIMEOUT);
@@ -144,7 +144,7 @@ class AittaNodeTest {
 
     @Test
     @Tag("slow")
-    void aRejectedForceIsNotRepeatedAtTheNextStart() throws Exception {
+    void aRejectedForceNewClusterIsNotRepeatedAtTheNextStart() throws Exception {
         var builder = AittaNode.builder().dataDir(dir);
         var first = start(builder).awaitReady(TIMEOUT);
         try (first;
@@ -180,7 +180,7 @@ class AittaNodeTest {
 
     @Test
     @Tag("slow")
-    void aNodeThatCannotBecomeReadySaysWhyAndIsClosed() throws Exception {
+    void aNodeThatCannotBecomeReadyReportsTheReasonAndIsClosed() throws Exception {
         var node = start(AittaNode.builder().seeds("127.0.0.1:1"));
         assertThatThrownBy(() -> node.awaitReady(Duration.ofMillis(100)))
                 .hasMessageContainingAll("not ready after 100 ms", "has not joined the cluster");

@@ -32,7 +32,7 @@ class CertificateMetersTest {
     private Path dir;
 
     @Test
-    void theyFollowReloadsAndTheAuthorityThatIsInUse() throws IOException {
+    void theMetersFollowReloadsAndTheAuthorityInUse() throws IOException {
         var old = TestCa.valid(dir.resolve("old"), day(-300), day(5)).node("n1=127.0.0.1", day(-80), day(4));
         var next = TestCa.valid(dir.resolve("next"), day(-1), day(900)).node("n1=127.0.0.1", day(-1), day(2));
         install("ca.crt", old.authority(), next.authority());

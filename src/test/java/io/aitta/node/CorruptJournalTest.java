@@ -28,7 +28,7 @@ class CorruptJournalTest {
     Path dir;
 
     @Test
-    void theNodeContinuesWithAllDataAndABackupThatNeedsTheLostHistoryBecomesAFullOne() throws IOException {
+    void theNodeKeepsAllDataAndABackupThatNeedsTheLostHistoryBecomesFull() throws IOException {
         Path data = dir.resolve("data");
         String backups = dir.resolve("backups").toString();
         Path segment = data.resolve("journal/segments/0000000000000001.log");

@@ -84,7 +84,7 @@ class CorruptionRecoveryTest {
     }
 
     @Test
-    void aLearnerOfAnotherNodeIsNoIntactCopyWhileThisNodeIsThePrimary() {
+    void aLearnerOnAnotherNodeIsNotAnIntactReplicaWhileThisNodeIsThePrimary() {
         var check = new RebuildCheck(N1, List.of(), peers);
         assertThat(((Unsafe) check.decide(Map.of(PARTITION, List.of(N1, N3)))).reason())
                 .contains("no other node is its primary");
@@ -130,7 +130,7 @@ class CorruptionRecoveryTest {
     }
 
     @Test
-    void aVoterThatLagsOrIsBeingRebuiltIsNoIntactCopy() {
+    void aVoterThatLagsOrIsBeingRebuiltIsNotAnIntactReplica() {
         caughtUp = false;
         assertThat(obstacle()).contains("node n3 has not caught up");
         caughtUp = true;

@@ -39,7 +39,7 @@ class FaultHandlerTest {
     }
 
     @Test
-    void onlyTheOldestNodeRestartsToMoveTheOrchestratorIntoTheVoterZonesAndOnlyIfItIsDispensable() {
+    void onlyADispensableOldestNodeRestartsToMoveTheOrchestratorIntoTheVoterZones() {
         isOutsideVoterZones = true;
         run(handlerOf(YOUNGER), 60);
         var handler = handlerOf(OLDEST);
@@ -52,7 +52,7 @@ class FaultHandlerTest {
     }
 
     @Test
-    void itStaysIfNoNodeIsHealthierOrItsVoteIsNeeded() {
+    void theOldestNodeDoesNotRestartIfNoNodeIsHealthierOrItsVoteIsNeeded() {
         var handler = unhealthy(OLDEST, Kind.DISK_SLOW);
         isIndispensable = true;
         run(handler, 60);
@@ -74,7 +74,7 @@ class FaultHandlerTest {
     }
 
     @Test
-    void aRemovedNodeDoesNotWaitForEver() {
+    void aRemovedNodeDoesNotWaitForever() {
         isIndispensable = true;
         run(unhealthy(YOUNGER, Kind.REMOVED), 61);
         assertThat(restarts).containsExactly("rejoin");

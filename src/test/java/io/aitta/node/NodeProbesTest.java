@@ -39,14 +39,14 @@ class NodeProbesTest {
     }
 
     @Test
-    void a_node_that_can_do_its_part_is_started_ready_and_alive() {
+    void aHealthyNodeIsStartedReadyAndAlive() {
         assertThat(health.startupProblem()).isEmpty();
         assertThat(health.readinessProblem()).isEmpty();
         assertThat(health.livenessProblem()).isEmpty();
     }
 
     @Test
-    void while_binlogs_are_replayed_it_has_not_started_and_is_alive() {
+    void aNodeIsAliveButNotStartedWhileBinlogsAreReplayed() {
         source.held.put(TWO, Optional.empty());
         assertThat(health.startupProblem())
                 .contains("the binlogs are being replayed: 1 of 2 replicas have been recovered");
@@ -55,7 +55,7 @@ class NodeProbesTest {
     }
 
     @Test
-    void a_node_that_has_not_joined_has_not_started() {
+    void aNodeThatHasNotJoinedHasNotStarted() {
         source.joined = false;
         assertThat(health.startupProblem()).contains("the node has not joined the cluster: it looks for others");
         assertThat(health.readinessProblem()).contains("the node has not joined the cluster: it looks for others");
@@ -70,7 +70,7 @@ class NodeProbesTest {
     }
 
     @Test
-    void what_has_started_stays_so_though_a_replica_fails_later() {
+    void aNodeStaysStartedIfAReplicaFailsLater() {
         assertThat(health.readinessProblem()).as("whoever serves has started").isEmpty();
         source.held.put(ONE, Optional.empty());
         assertThat(health.startupProblem()).isEmpty();
@@ -78,7 +78,7 @@ class NodeProbesTest {
     }
 
     @Test
-    void with_a_lost_quorum_a_node_is_not_ready_as_follower_or_as_primary_and_alive() {
+    void aNodeWithoutAQuorumIsAliveButNotReady() {
         source.held.put(TWO, Optional.of(status(Optional.empty(), false)));
         assertThat(health.readinessProblem()).contains("partition " + TWO + " has no primary");
         source.held.put(TWO, Optional.of(status(Optional.of(N1), false)));
@@ -87,35 +87,35 @@ class NodeProbesTest {
     }
 
     @Test
-    void the_child_of_a_split_does_not_make_a_node_unready_while_it_starts() {
+    void theChildOfASplitDoesNotMakeANodeUnreadyWhileItStarts() {
         assertThat(health.readinessProblem()).isEmpty();
         source.held.put(new PartitionId("default", 1, 3), Optional.empty());
         assertThat(health.readinessProblem()).isEmpty();
     }
 
     @Test
-    void a_new_learner_does_not_make_a_node_unready() {
+    void aNewLearnerDoesNotMakeANodeUnready() {
         source.learners.add(TWO);
         source.held.put(TWO, Optional.empty());
         assertThat(health.readinessProblem()).isEmpty();
     }
 
     @Test
-    void a_journal_that_cannot_be_written_makes_a_node_unready_and_no_restart_helps() {
+    void aJournalThatCannotBeWrittenMakesANodeUnreadyAndNoRestartHelps() {
         source.journal = Optional.of("No space left on device");
         assertThat(health.readinessProblem()).contains("the journal cannot be written: No space left on device");
         assertThat(health.livenessProblem()).isEmpty();
     }
 
     @Test
-    void an_unhealthy_node_is_not_ready_and_no_restart_helps() {
+    void anUnhealthyNodeIsNotReadyAndNoRestartHelps() {
         source.fault = Optional.of(new Fault(Fault.Kind.DISK_SLOW, "the disk is slow"));
         assertThat(health.readinessProblem()).contains("the disk is slow");
         assertThat(health.livenessProblem()).isEmpty();
     }
 
     @Test
-    void a_journal_that_hangs_for_long_makes_a_node_not_alive() {
+    void aJournalThatHangsForLongMakesANodeNotAlive() {
         source.journalNanos = Duration.ofSeconds(4).toNanos();
         assertThat(health.livenessProblem()).isEmpty();
         source.journalNanos = Duration.ofSeconds(61).toNanos();
@@ -123,7 +123,7 @@ class NodeProbesTest {
     }
 
     @Test
-    void a_full_disk_makes_a_node_unready_and_a_store_that_must_be_opened_anew_not_alive() {
+    void aFullDiskFailsReadinessAndAStoreThatNeedsReopeningFailsLiveness() {
         source.disk = Optional.of("the store cannot write to its disk: No space left on device");
         assertThat(health.readinessProblem()).isEqualTo(source.disk);
         assertThat(health.livenessProblem()).isEmpty();
@@ -132,7 +132,7 @@ class NodeProbesTest {
     }
 
     @Test
-    void a_hung_disk_is_reported_like_a_hung_journal() {
+    void aHungDiskIsReportedLikeAHungJournal() {
         source.diskNanos = Duration.ofSeconds(4).toNanos();
         assertThat(health.livenessProblem()).isEmpty();
         source.diskNanos = Duration.ofSeconds(61).toNanos();
@@ -140,7 +140,7 @@ class NodeProbesTest {
     }
 
     @Test
-    void a_node_that_stops_is_not_ready() {
+    void aNodeThatStopsIsNotReady() {
         source.stopping = true;
         assertThat(health.readinessProblem()).contains("the node is stopping");
         assertThat(health.livenessProblem()).isEmpty();

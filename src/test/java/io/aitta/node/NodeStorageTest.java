@@ -35,7 +35,7 @@ class NodeStorageTest {
 
     @Test
     @Tag("slow")
-    void settingAsideIsCompletedAfterACrashAndKeepsOneCopyUntilSpaceIsShort() throws IOException {
+    void settingDataAsideCompletesAfterACrashAndKeepsOneCopyUntilSpaceIsLow() throws IOException {
         try (var directory = DataDirectory.open(dir, Optional.of(new NodeId("n1")))) {
             try (var storage = open(directory)) {
                 storage.store().replica(PARTITION);
@@ -68,7 +68,7 @@ class NodeStorageTest {
 
     @Test
     @Tag("slow")
-    void whatWasSetAsideIsDeletedBeforeWritesAreRejected() throws Exception {
+    void dataThatWasSetAsideIsDeletedBeforeWritesAreRejected() throws Exception {
         try (var directory = DataDirectory.open(dir, Optional.of(new NodeId("n1")));
                 var storage = open(directory)) {
             var aside = Files.createDirectory(dir.resolve("store/discarded-1000"));
@@ -79,7 +79,7 @@ class NodeStorageTest {
 
     @Test
     @Tag("slow")
-    void whatWasSetAsideIsDeletedBeforeTheLargerReserveOfALargeStoreIsReached() throws Exception {
+    void dataThatWasSetAsideIsDeletedBeforeTheReserveOfALargeStoreIsReached() throws Exception {
         try (var directory = DataDirectory.open(dir, Optional.of(new NodeId("n1")));
                 var storage = open(directory)) {
             var aside = Files.createDirectory(dir.resolve("store/discarded-1000"));
@@ -115,7 +115,7 @@ class NodeStorageTest {
     }
 
     @Test
-    void aCorruptRecordOfARebuildIsNotTakenForNone() throws IOException {
+    void aCorruptRebuildRecordDoesNotCountAsMissing() throws IOException {
         REBUILD.savePending(dir);
         Rebuild.markApplied(dir);
         var file = dir.resolve("rebuild");

@@ -25,7 +25,7 @@ class SmallDiskTest {
     Path dir;
 
     @Test
-    void itAcceptsWritesAndIsHealthyUntilItReachesItsReserve() throws IOException {
+    void aNodeAcceptsWritesAndIsHealthyUntilItReachesItsReserve() throws IOException {
         try (var disk = LoopDisk.mount(dir.resolve("disk"), DISK_MIB);
                 var node = on(disk).start().awaitReady(Duration.ofMinutes(1));
                 var client = AittaClient.builder()
@@ -46,7 +46,7 @@ class SmallDiskTest {
     }
 
     @Test
-    void itDoesNotStartWithAReserveThatLeavesNoSpace() {
+    void aNodeDoesNotStartWithAReserveThatLeavesNoSpace() {
         try (var disk = LoopDisk.mount(dir.resolve("disk"), DISK_MIB)) {
             assertThatThrownBy(() -> on(disk).set("aitta.health.reserve", "512MiB")
                             .start()

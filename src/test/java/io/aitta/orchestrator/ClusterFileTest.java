@@ -25,13 +25,13 @@ class ClusterFileTest {
     Path dataDir;
 
     @Test
-    void anEmptyDirectoryKnowsNothing() {
+    void anEmptyDirectoryHasNoKnownCluster() {
         assertThat(new ClusterFile(dataDir).knownCluster()).isEmpty();
         assertThat(new ClusterFile(dataDir).cachedTopology()).isEmpty();
     }
 
     @Test
-    void whatIsRememberedSurvivesARestart() {
+    void theRememberedClusterSurvivesARestart() {
         new ClusterFile(dataDir).remember(CLUSTER);
         assertThat(new ClusterFile(dataDir).knownCluster()).contains(CLUSTER);
         assertThat(CLUSTER.metaMembers()).containsExactly(new NodeId("n1"), new NodeId("n2"));
@@ -39,14 +39,14 @@ class ClusterFileTest {
     }
 
     @Test
-    void theFileHasTheseBytes() throws IOException {
+    void theBytesOfTheFileNeverChange() throws IOException {
         new ClusterFile(dataDir).remember(CLUSTER);
         assertThat(HexFormat.of().formatHex(Files.readAllBytes(dataDir.resolve("cluster.bin"))))
                 .isEqualTo("0ccc7e5a0801120263311a080a026e31120269311a080a026e3212026932");
     }
 
     @Test
-    void itsMetaMembersMayChangeButNeverTheCluster() {
+    void theMetaMembersMayChangeButTheClusterIdMayNot() {
         var file = new ClusterFile(dataDir);
         file.remember(CLUSTER);
         var grown = new KnownCluster("c1", List.of(new MetaMember(new NodeId("n3"), "i3")));
@@ -73,7 +73,7 @@ class ClusterFileTest {
     }
 
     @Test
-    void aCorruptClusterFileIsNotTakenForNone() throws IOException {
+    void aCorruptClusterFileDoesNotCountAsMissing() throws IOException {
         var file = new ClusterFile(dataDir);
         file.remember(CLUSTER);
         byte[] bytes = Files.readAllBytes(dataDir.resolve("cluster.bin"));

@@ -127,7 +127,7 @@ class ClusterJoinerTest {
     }
 
     @Test
-    void aNodeThatIsDownIsToldFromOneThatDoesNotRespond() throws Exception {
+    void aNodeThatIsDownIsDistinguishedFromAnUnresponsiveNode() throws Exception {
         try (var paused = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             String address = "127.0.0.1:" + paused.getLocalPort();
             start(List.of("127.0.0.1:1", address), Optional.empty());

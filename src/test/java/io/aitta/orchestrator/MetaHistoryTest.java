@@ -24,7 +24,7 @@ class MetaHistoryTest {
     private Topology topology = new Topology(Epoch.ZERO, "c", List.of(), Map.of());
 
     @Test
-    void what_happened_between_two_epochs_is_read_in_its_order() {
+    void theChangesBetweenTwoEpochsAreReadInOrder() {
         write(200, List.of("a change"));
         assertThat(history(0, 200)).isEqualTo(written);
         assertThat(history(70, 73)).isEqualTo(written.subList(70, 73));
@@ -34,7 +34,7 @@ class MetaHistoryTest {
     }
 
     @Test
-    void only_the_last_epochs_are_kept() {
+    void onlyTheLastEpochsAreKept() {
         write(MetaStore.EPOCHS_KEPT, List.of("a change"));
         int keys = access.keys();
         write(5, List.of("a change"));
@@ -49,7 +49,7 @@ class MetaHistoryTest {
     }
 
     @Test
-    void the_description_of_many_changes_leaves_space_for_the_largest_topology() {
+    void theDescriptionOfManyChangesLeavesSpaceForTheLargestTopology() {
         write(1, Collections.nCopies(30_000, "x".repeat(98)));
         assertThat(access.largestWrite()).isLessThan(800_000 - MetaStore.MAX_TOPOLOGY_BYTES);
         assertThat(history(0, 1).get(0).getHistory().getChangesList())
@@ -58,7 +58,7 @@ class MetaHistoryTest {
     }
 
     @Test
-    void an_epoch_record_has_these_bytes() {
+    void theBytesOfAnEpochRecordNeverChange() {
         write(1, List.of("x"));
         assertThat(HexFormat.of().formatHex(written.get(0).toByteArray())).isEqualTo("0802120263311a07080110071a0178");
     }

@@ -118,7 +118,7 @@ class OrchestratorClusterTest {
     }
 
     @Test
-    void whenTheOrchestratorsNodeDiesAnotherContinues() throws Exception {
+    void anotherOrchestratorTakesOverWhenTheOrchestratorsNodeDies() throws Exception {
         TestNode n1 = start("n1", 1);
         join(n1);
         await(() -> assertThat(n1.view.current().epoch()).isEqualTo(new Epoch(1)));
@@ -208,7 +208,7 @@ class OrchestratorClusterTest {
     }
 
     @Test
-    void aNodeThatComesLaterGetsTheTopologyAndOneOfAnotherClusterIsRejected() throws Exception {
+    void aLateNodeGetsTheTopologyAndANodeOfAnotherClusterIsRejected() throws Exception {
         TestNode n1 = start("n1", 1);
         join(n1);
         await(() -> assertThat(n1.view.current().epoch()).isEqualTo(new Epoch(1)));
@@ -233,7 +233,7 @@ class OrchestratorClusterTest {
     }
 
     @Test
-    void aRestartedClusterContinuesWhereItWas() throws Exception {
+    void aRestartedClusterKeepsItsTopology() throws Exception {
         TestNode first = start("n1", 1);
         join(first);
         await(() -> assertThat(first.view.current().epoch()).isEqualTo(new Epoch(1)));

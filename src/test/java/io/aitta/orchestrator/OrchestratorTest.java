@@ -105,7 +105,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void aSingleNodeIsAClusterAndANodeThatComesLaterIsUsedForNewTables() {
+    void aSingleNodeIsAClusterAndALaterNodeIsUsedForNewTables() {
         var orchestrator = start();
         come(orchestrator, "n1");
         KnownCluster cluster = welcome();
@@ -163,7 +163,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void aNodeOfAnotherClusterIsRejectedWithASentenceThatNamesBoth() {
+    void aNodeOfAnotherClusterIsRejectedWithAMessageThatNamesBothClusters() {
         var orchestrator = start();
         come(orchestrator, "n1");
         KnownCluster cluster = welcome();
@@ -178,7 +178,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void ofTwoClustersThatComeTogetherTheLargerStays() {
+    void theLargerClusterWinsWhenTwoClustersMeet() {
         var first = start();
         come(first, "n1");
         KnownCluster cluster = welcome();
@@ -198,7 +198,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void aNewDataDirectoryIsWelcomedOnlyWhenTheOtherNodesHaveStoredTheRemovalOfTheFormerOne() {
+    void aNewDataDirectoryIsAcceptedOnlyAfterPeersHaveStoredTheOldOnesRemoval() {
         var orchestrator = start();
         come(orchestrator, "n1");
         KnownCluster cluster = welcome();
@@ -233,7 +233,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void theSameDataDirectoryRunningTwiceIsRejectedForTheYounger() {
+    void theYoungerOfTwoProcessesWithTheSameDataDirectoryIsRejected() {
         var orchestrator = start();
         come(orchestrator, "n1");
         KnownCluster cluster = welcome();
@@ -246,7 +246,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void aNodeThatMovedIsTakenOnceItsOldProcessIsGone() {
+    void aNodeThatMovedIsAcceptedOnceItsOldProcessIsGone() {
         var orchestrator = start();
         come(orchestrator, "n1");
         KnownCluster cluster = welcome();
@@ -261,7 +261,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void itWaitsUntilMetaResponds() {
+    void theOrchestratorWaitsUntilMetaResponds() {
         meta.setDown(true);
         var orchestrator = start();
         come(orchestrator, "n1");
@@ -277,7 +277,7 @@ class OrchestratorTest {
 
     /** In this test, all messages come from the orchestrator's own node. */
     @Test
-    void itsOwnNodeLearnsWhereMetaIsEvenIfOthersHoldIt() {
+    void theOrchestratorsNodeLearnsTheMetaMembersEvenIfItIsNotOne() {
         expectNodes = 4;
         meta.setDown(true);
         var orchestrator = start();
@@ -341,7 +341,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void reportsThatComeTogetherAreOneEpochAndKnownOnesNone() {
+    void simultaneousReportsShareOneEpochAndRepeatedReportsRaiseNone() {
         var orchestrator = bootstrapped();
         var table = current().table("default").orElseThrow();
         for (int partition = 0; partition < table.partitions(); partition++) {
@@ -356,7 +356,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void whatDoesNotFitIntoTheQueueIsRejectedAtOnce() {
+    void aCommandThatDoesNotFitIntoTheQueueIsRejectedAtOnce() {
         maxQueued = 2;
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.HELD);
@@ -372,7 +372,7 @@ class OrchestratorTest {
     // ---- unknown outcomes
 
     @Test
-    void anUnknownWriteThatHappenedIsFoundAndNotMadeTwice() {
+    void aWriteWithAnUnknownOutcomeThatWasAppliedIsNotRepeated() {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.UNKNOWN_BUT_APPLIED);
         orchestrator.tell(drop("default", LONG));
@@ -381,7 +381,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void anUnknownWriteThatWasLostIsMadeAgain() {
+    void aWriteWithAnUnknownOutcomeThatWasLostIsRepeated() {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.UNKNOWN_AND_LOST, Fate.UNKNOWN_AND_LOST);
         orchestrator.tell(drop("default", LONG));
@@ -389,7 +389,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void anUnknownWriteThatArrivesLateTakesEffectOnce() {
+    void aWriteWithAnUnknownOutcomeThatArrivesLateTakesEffectOnce() {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.UNKNOWN_AND_LATE, Fate.UNKNOWN_AND_LATE);
         orchestrator.tell(drop("default", LONG));
@@ -412,7 +412,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void whatWasRejectedByMetaIsTriedAgainAndThenRejectedWithItsReason() {
+    void aWriteThatMetaRejectsIsRetriedAndFinallyRejectedWithItsReason() {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.REJECTED, Fate.REJECTED);
         orchestrator.tell(drop("default", LONG));
@@ -548,7 +548,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void whatANewOrchestratorWouldRejectAnEarlierOneMayHaveDone() {
+    void aRetryThatAnEarlierOrchestratorMayHaveAppliedHasAnUnknownOutcome() {
         var orchestrator = bootstrapped();
         orchestrator.tell(again(drop("absent", LONG)));
         requester.expectMessageClass(Unknown.class);
@@ -577,7 +577,7 @@ class OrchestratorTest {
 
     /** Otherwise a replica that is removed and added again to get rid of corrupt data might keep it. */
     @Test
-    void aReplicaIsBroughtToANodeOnlyAfterItHasRemovedTheDataOfItsFormerReplica() {
+    void aReplicaIsAddedToANodeOnlyAfterItsFormerReplicasDataIsRemoved() {
         var orchestrator = bootstrapped();
         come(orchestrator, "n2");
         nextWelcomeOf(cluster());
@@ -618,7 +618,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void itUsesTheNewestKnownListOfMetaMembers() {
+    void theOrchestratorUsesTheNewestKnownListOfMetaMembers() {
         var first = bootstrapped();
         KnownCluster stale = cluster();
         KIT.stop(first);
@@ -639,7 +639,7 @@ class OrchestratorTest {
     // ---- the reconciler
 
     @Test
-    void theReconcilersActionsAreSentAndWrittenAndItSeesTheResults() {
+    void theReconcilersActionsAreExecutedAndTheirResultsAreReportedBack() {
         var told = new ReplicaCommand.AddLearner(PartitionId.META, new NodeId("n1"), new Term(3), new NodeId("n2"));
         var seen = new CopyOnWriteArrayList<PartitionReport>();
         reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> {
@@ -676,7 +676,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void theStatusTellsTheEpochOfItsPlan() {
+    void theStatusReportsTheEpochOfItsPlan() {
         var mayPlan = new CompletableFuture<Void>();
         reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> {
             int planned = topology.epoch().value() == 1
@@ -827,7 +827,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void metaOfAClusterThatOneNodeBootstrappedIsKeptByThreeWhenThreeAreThere() {
+    void metaGrowsFromOneToThreeReplicasOnceThreeNodesHaveJoined() {
         reconciling = new Reconciler(
                 new Reconciler.Settings(8, 2, 4, 1L << 50, 1, 1L << 50, 1L << 50, true, SplitSettings.MANUAL))::decide;
         agents.follow(metaReport());

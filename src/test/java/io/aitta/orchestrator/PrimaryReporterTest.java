@@ -73,7 +73,7 @@ class PrimaryReporterTest {
     }
 
     @Test
-    void whatIsKnownOrMootIsNotReported() {
+    void aKnownOrIrrelevantElectionIsNotReported() {
         view.offer(topology(2, 3));
         var reporter = KIT.spawn(PrimaryReporter.create(view, orchestrator.getRef()));
         reporter.tell(new PrimaryReporter.Elected(TABLE.partition(0), primary(3, "n1")));

@@ -31,7 +31,7 @@ class TopologyHistoryPropertyTest {
     private static final int DEFAULT_REPLICAS = 3;
 
     @Property(tries = 300)
-    void afterAnyCommandsItIsConsistentAndRoundTrips(@ForAll @Size(min = 1, max = 80) List<Long> seeds) {
+    void theTopologyIsConsistentAndRoundTripsAfterAnyCommands(@ForAll @Size(min = 1, max = 80) List<Long> seeds) {
         Topology topology = bootstrapped();
         for (long seed : seeds) {
             topology = stepped(topology, RandomCommands.next(seed, topology), new HashSet<>());
@@ -39,7 +39,7 @@ class TopologyHistoryPropertyTest {
     }
 
     @Test
-    void theCommandsTriedAreOfAllKinds() {
+    void theGeneratedCommandsCoverAllKinds() {
         var random = new Random(1);
         var accepted = new HashSet<Class<?>>();
 

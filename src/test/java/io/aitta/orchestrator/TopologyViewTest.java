@@ -33,7 +33,7 @@ class TopologyViewTest {
     }
 
     @Test
-    void itNeverGoesBackNorToAnotherCluster() {
+    void theViewIgnoresOlderEpochsAndOtherClusters() {
         view.offer(at(7, "c"));
         view.offer(at(6, "c"));
         view.offer(at(7, "c"));
@@ -42,7 +42,7 @@ class TopologyViewTest {
     }
 
     @Test
-    void whatIsNotOfTheRememberedClusterIsNotTaken() {
+    void aTopologyThatIsNotOfTheRememberedClusterIsIgnored() {
         var ofC = new TopologyView(Topology.EMPTY, "c");
         ofC.offer(at(3, "d"));
         assertThat(ofC.current()).isEqualTo(Topology.EMPTY);
@@ -51,7 +51,7 @@ class TopologyViewTest {
     }
 
     @Test
-    void aConsumerThatFailsDoesNotKeepOthersFromSeeing() {
+    void aFailingConsumerDoesNotAffectOtherConsumers() {
         view.subscribe(topology -> {
             throw new IllegalStateException("planned");
         });

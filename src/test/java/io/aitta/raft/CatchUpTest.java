@@ -93,7 +93,7 @@ class CatchUpTest {
     }
 
     @Test
-    void aSecondaryEstimatesWhatAnAbsentMemberNeeds() {
+    void aSecondaryEstimatesTheEntriesThatAnAbsentMemberNeeds() {
         var secondary = Bench.follower(B);
         secondary.hear(A, Bench.append(1, 0, 0, 30));
         secondary.tell(new Input.Committed(index(30), term(1)));

@@ -36,7 +36,7 @@ class DiskRestoredTest {
     }
 
     @Test
-    void itLosesItsVoteAndRequestsASnapshot() {
+    void aRestoredReplicaLosesItsVoteAndRequestsASnapshot() {
         var bench = restored();
         assertThat(bench.status().role()).isEqualTo(Status.Role.DISK_RESTORED);
         assertThat(bench.effects).contains(new Effect.VoteLost(index(5), index(9)));
@@ -57,7 +57,7 @@ class DiskRestoredTest {
     }
 
     @Test
-    void anAcknowledgedTermThatItDoesNotKnowAlsoRevealsTheRestore() {
+    void anUnknownAcknowledgedTermAlsoRevealsTheRestore() {
         var bench = Bench.follower(C);
         bench.hear(A, append(1, 0, 0, 5));
         bench.hear(A, reminder(2, 3));
@@ -65,7 +65,7 @@ class DiskRestoredTest {
     }
 
     @Test
-    void itRemembersThatOverARestart() {
+    void theLossOfTheVoteSurvivesARestart() {
         var bench = restored();
         bench.restart(LogIndex.ZERO, Term.ZERO, Membership.NONE);
         assertThat(bench.status().role()).isEqualTo(Status.Role.DISK_RESTORED);
@@ -75,7 +75,7 @@ class DiskRestoredTest {
     }
 
     @Test
-    void itHelpsThePrimaryThatLacksNothingToBeElectedAgain() {
+    void aRestoredReplicaVotesOnlyForACandidateThatLacksNoEntry() {
         var bench = restored();
         bench.pass(10_000);
         bench.hear(A, new PeerMessage.RequestVote(term(2), index(8), term(1), false));
@@ -112,7 +112,7 @@ class DiskRestoredTest {
 
     /** The primary was just started, and has applied nothing yet. It may need C to continue. */
     @Test
-    void itKnowsItsGroupAlsoIfItCrashesWhenItsStoreHasAnEmptySnapshot() {
+    void aRestoredReplicaKeepsItsMembershipAfterACrashWithAnEmptySnapshot() {
         var bench = Bench.follower(C);
         bench.hear(A, append(1, 0, 0, 5));
         bench.persisted.add(new BinlogEvent.CheckpointTaken(index(5), term(1), index(6)));
@@ -128,7 +128,7 @@ class DiskRestoredTest {
     }
 
     @Test
-    void thePrimaryCountsOnItNoMoreUntilItHasASnapshot() {
+    void thePrimaryDoesNotCountARestoredReplicaUntilItHasASnapshot() {
         var primary = Bench.primary();
         primary.tell(new Input.Propose(new byte[1]));
         primary.acknowledge(C, 2);
@@ -169,7 +169,7 @@ class DiskRestoredTest {
     }
 
     @Test
-    void aCandidateDoesNotWaitForEverForOneThatIsSilent() {
+    void aCandidateDoesNotWaitForeverForASilentVoter() {
         var bench = Bench.follower(A);
         bench.hear(C, append(2, 0, 0, 3));
         bench.restart(LogIndex.ZERO, Term.ZERO, Membership.NONE);
@@ -184,7 +184,7 @@ class DiskRestoredTest {
     // ---- the primary's lease ------------------------------------------------------------------------------------
 
     @Test
-    void aVoterPromisesAsLongAsThePrimaryReliesOnItAlsoAfterARestart() {
+    void aVoterKeepsItsPromiseForThePrimarysWholeLeaseEvenAfterARestart() {
         var bench = Bench.follower(B);
         bench.hear(
                 A,

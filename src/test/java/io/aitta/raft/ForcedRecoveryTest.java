@@ -100,7 +100,7 @@ class ForcedRecoveryTest {
     }
 
     @Test
-    void aFlushFromBeforeTheInstallSaysNothingAboutTheSnapshot() {
+    void aFlushFromBeforeTheInstallDoesNotAdvanceTheCheckpoint() {
         giveAgain();
         installTheSurvivorsSnapshot();
         for (int i = 0; i < 4; i++) {
@@ -144,7 +144,7 @@ class ForcedRecoveryTest {
     }
 
     @Test
-    void anOfferIsNoReasonToCountWhatWasLostAsHeld() {
+    void aSnapshotOfferDoesNotMakeAReplicaAcknowledgeDiscardedEntries() {
         var recoveryEpoch = survivor.state.term();
         dropped.hear(C, Bench.offer(recoveryEpoch, 6));
         assertThat(dropped.last(PeerMessage.AppendReply.class, C))
@@ -153,7 +153,7 @@ class ForcedRecoveryTest {
     }
 
     @Test
-    void aSurvivorThatHasMoreThanTheOneThatLeadsDoesNotHoldItUp() {
+    void aSurvivorWithALongerLogThanTheNewPrimaryDoesNotBlockTheRecovery() {
         var leads = lagging();
         var more = hasMore();
         recoverWith(leads, more);
@@ -163,7 +163,7 @@ class ForcedRecoveryTest {
     }
 
     @Test
-    void norDoesOneWhoseLogBeginsAfterTheSnapshot() {
+    void aSurvivorWhoseLogBeginsAfterTheSnapshotDoesNotBlockTheRecovery() {
         var leads = lagging();
         var more = hasOnlyLaterEntries();
         recoverWith(leads, more);
@@ -172,7 +172,7 @@ class ForcedRecoveryTest {
     }
 
     @Test
-    void norDoesOneThatCrashesWhenItsStoreHasTheSnapshotAndItsLogDoesNotKnowIt() {
+    void aSurvivorThatCrashesWhileInstallingTheSnapshotDoesNotBlockTheRecovery() {
         var leads = lagging();
         var more = hasOnlyLaterEntries();
         recoverWith(leads, more);
@@ -248,7 +248,7 @@ class ForcedRecoveryTest {
     }
 
     @Test
-    void droppedReplicasElectNobodyInTheNewRecoveryEpoch() {
+    void droppedReplicasElectNoPrimaryInTheNewRecoveryEpoch() {
         giveAgain();
         assertThat(dropped.state.term()).isEqualTo(survivor.state.term());
         dropped.sent.clear();
@@ -268,7 +268,7 @@ class ForcedRecoveryTest {
     }
 
     @Test
-    void anotherSurvivorContinuesWithWhatItHasIfTheLogsAgree() {
+    void anotherSurvivorNeedsNoSnapshotIfTheLogsAgree() {
         var first = Bench.blank(A);
         first.tell(new Input.Bootstrap(FIVE));
         first.hear(C, append(1, 0, 0, 8));

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 /** The part of the protocol in a split: the child's log continues from entry 7 of its parent. */
 class ForkTest {
     @Test
-    void theFavoriteIsElectedAsSoonAsOneMoreVoterHasStarted() {
+    void thePreferredVoterIsElectedAsSoonAsOneMoreVoterHasStarted() {
         var favorite = child(C, true);
         favorite.tell(new Input.WakeUp());
         favorite.sent.clear();
@@ -33,7 +33,7 @@ class ForkTest {
     }
 
     @Test
-    void votersThatMissedTheSplitElectOneWithDataButNotEachOther() {
+    void votersThatMissedTheSplitElectAVoterWithDataButNotEachOther() {
         var a = empty(A);
         var b = empty(B);
         a.tell(new Input.WakeUp());
@@ -49,7 +49,7 @@ class ForkTest {
     }
 
     @Test
-    void aSplitThatASnapshotProvesCommittedIsAppliedOnlyIfTheLogHasThatVeryEntry() {
+    void aSplitThatASnapshotProvesCommittedIsAppliedOnlyIfTheLogHasItsEntry() {
         var parent = Bench.follower(B);
         parent.hear(A, append(1, 0, 0, 9));
 

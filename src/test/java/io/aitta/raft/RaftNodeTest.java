@@ -28,7 +28,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void theOnlyVoterIsPrimaryByItselfAndServesForEver() {
+    void theOnlyVoterBecomesPrimaryByItselfAndServesForever() {
         var bench = Bench.blank(A);
         bench.tell(new Input.Bootstrap(Membership.ofVoters(A)));
         bench.tell(new Input.WakeUp());
@@ -49,7 +49,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aPrimaryMayReadForALeaseFromTheSendingOfWhatAMajorityAcknowledged() {
+    void aLeaseRunsFromTheSendTimeOfTheAppendThatAMajorityAcknowledged() {
         var bench = Bench.primary();
         assertThat(bench.status().mayRead(bench.now())).isTrue();
         bench.pass(999);
@@ -63,7 +63,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aVoterHelpsNobodyElseWhileItsPromiseLasts() {
+    void aVoterGrantsNoOtherVoteWhileItsPromiseLasts() {
         var bench = Bench.follower(B);
         var request = new PeerMessage.RequestVote(term(2), index(9), term(1), false);
         bench.pass(1099);
@@ -75,7 +75,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aVoterThatDoesNotKnowItIsOneKeepsItsPromiseOverARestart() {
+    void aVoterThatDoesNotKnowItsRoleKeepsItsPromiseAcrossARestart() {
         var bench = Bench.blank(B);
         bench.hear(A, append(1, 0, 0, 0));
         bench.restart(LogIndex.ZERO, Term.ZERO, Membership.NONE);
@@ -93,7 +93,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aSnapshotOfALaterTermIsEnteredWithItsTerm() {
+    void aSnapshotOfALaterTermRaisesTheCurrentTerm() {
         var bench = Bench.follower(C);
         bench.tell(new Input.SnapshotReady(index(9), term(4), ABC));
         assertThat(bench.effects).contains(new Effect.InstallSnapshot(index(9)));
@@ -106,7 +106,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void theRejectionOfAnEarlierTermIsNoLease() {
+    void theRejectionOfAnEarlierTermDoesNotExtendTheLease() {
         var follower = Bench.follower(C);
         follower.hear(A, append(3, 0, 0, 0));
         var old = Bench.append(term(2), Long.MAX_VALUE / 2, LogIndex.ZERO, Term.ZERO, List.of(), LogIndex.ZERO);
@@ -153,7 +153,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void onlyOneChangeOfMembershipAtATime() {
+    void onlyOneMembershipChangeRunsAtATime() {
         var bench = Bench.primary();
         bench.tell(new Input.ChangeMembership(new Input.Change.AddLearner(new NodeId("d"))));
         bench.tell(new Input.ChangeMembership(new Input.Change.AddLearner(new NodeId("e"))));
@@ -163,7 +163,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aPeerThatAcknowledgesLateIsToldWhatIsCommitted() {
+    void aPeerThatAcknowledgesLateIsToldTheCommitIndex() {
         var bench = Bench.primary();
         bench.pass(20);
         bench.tell(new Input.WakeUp());
@@ -289,7 +289,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aLearnerThatKnowsNothingIsOfferedASnapshotUntilItHasOne() {
+    void aBlankLearnerIsOfferedASnapshotUntilItHasOne() {
         var bench = Bench.primary();
         bench.tell(new Input.ChangeMembership(new Input.Change.AddLearner(D)));
         bench.acknowledge(B, 2);
@@ -307,7 +307,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aPrimaryThatHasCommittedNothingInItsTermOffersNoLessThanWhatMayBeCommitted() {
+    void aNewPrimarysSnapshotOfferCoversAllEntriesThatMayBeCommitted() {
         var bench = Bench.follower(A);
         bench.hear(B, append(2, 0, 0, 3));
         bench.pass(5000);
@@ -338,7 +338,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aVoterThatWasRemovedAndNotToldDisturbsNobody() {
+    void aVoterThatWasRemovedAndNotToldDoesNotDisruptTheGroup() {
         var removed = Bench.follower(C);
         removed.tell(new Input.PeerUnreachable(A));
         removed.pass(5000);
@@ -373,7 +373,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aLearnerThatLacksMuchOrDoesNotKnowThatItIsOneMayNot() {
+    void aLearnerThatLagsOrDoesNotKnowItsRoleIsNotPromoted() {
         var bench = Bench.primary();
         bench.tell(new Input.ChangeMembership(new Input.Change.AddLearner(D)));
         bench.acknowledge(B, 2);
@@ -461,7 +461,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void twoSurvivorsAreRecoveredByForceByOneOfThem() {
+    void oneOfTwoSurvivorsPerformsTheForcedRecoveryForBoth() {
         var five = Membership.ofVoters(A, B, C, D, new NodeId("e"));
         var bench = Bench.blank(A);
         bench.tell(new Input.Bootstrap(five));
@@ -492,7 +492,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void nobodyIsRecoveredByForceWithoutBeingASurvivor() {
+    void aForcedRecoveryIsDeclinedUnlessTheSurvivorsAreMembersAndIncludeTheNode() {
         var bench = Bench.follower(C);
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
@@ -502,7 +502,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void oldMembersThatComeBackAfterARecoveryByForceAreNotHeard() {
+    void oldMembersThatReturnAfterAForcedRecoveryAreIgnored() {
         var bench = Bench.follower(C);
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
@@ -545,7 +545,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aStoreThatLostItsDataIsNotTakenForAnOldOne() {
+    void aStoreThatLostItsDataIsNotMistakenForAnOldStore() {
         var bench = Bench.primary();
         bench.tell(new Input.Propose(new byte[100]));
         bench.acknowledge(B, 2);

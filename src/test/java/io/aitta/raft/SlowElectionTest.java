@@ -71,7 +71,7 @@ class SlowElectionTest {
     }
 
     @Test
-    void aCandidateKeepsWaitingIfAVoterRejectsItOnWhichItDidNotCount() {
+    void aCandidateKeepsWaitingIfAVoterThatDeniedItsPreVoteRejectsIt() {
         var candidate = withoutPrimary(B);
         candidate.tell(new Input.PeerReachable(A));
         timeOut(candidate);
@@ -148,7 +148,7 @@ class SlowElectionTest {
     }
 
     @Test
-    void aVoterWaitsForTheResponseOfItsOwnCandidateUntilThatCandidateSeemsStuck() {
+    void aVoterWaitsForTheCandidateThatItSupportsUntilThatCandidateSeemsStuck() {
         var voter = withoutPrimary(C);
         voter.tell(new Input.PeerReachable(A));
         voter.hear(B, new PeerMessage.RequestVote(term(2), LogIndex.ZERO, Term.ZERO, false));

@@ -20,14 +20,14 @@ class BindAddressValidatorTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"127.0.0.1", "127.8.0.3", "localhost", "::1", "no-such-host.invalid"})
-    void a_loopback_address_needs_no_protection(String host) {
+    void aLoopbackAddressNeedsNoProtection(String host) {
         assertThatCode(() -> BindAddressValidator.check(host, settings(false, false, false, false)))
                 .doesNotThrowAnyException();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"10.0.0.1", "192.0.2.7", "2001:db8::1", "0.0.0.0", "::"})
-    void an_unprotected_public_address_is_rejected_with_what_is_missing_and_what_to_do(String host) {
+    void anUnprotectedPublicAddressIsRejectedWithTheMissingSettingsAndAdvice(String host) {
         assertThatThrownBy(() -> BindAddressValidator.check(host, settings(false, false, false, false)))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContainingAll(
@@ -40,7 +40,7 @@ class BindAddressValidatorTest {
     }
 
     @Test
-    void each_of_the_three_is_needed() {
+    void aPublicAddressNeedsTokensClientTlsAndNodeTls() {
         assertRejected(settings(false, false, true, true), "aitta.security.token-file");
         assertRejected(settings(false, true, false, true), "aitta.security.tls");
         assertRejected(settings(false, true, true, false), "aitta.security.node-tls");
@@ -49,13 +49,13 @@ class BindAddressValidatorTest {
     }
 
     @Test
-    void the_insecure_flag_allows_an_unprotected_address() {
+    void theInsecureFlagAllowsAnUnprotectedAddress() {
         assertThatCode(() -> BindAddressValidator.check("10.0.0.1", settings(true, false, false, false)))
                 .doesNotThrowAnyException();
     }
 
     @Test
-    void a_node_that_only_its_machine_reaches_has_no_seeds_on_others() {
+    void aNodeOnLoopbackMayNotHaveSeedsOnOtherMachines() {
         var seeds = List.of("127.0.1.1:7401", "192.0.2.7:7401", "[2001:db8::1]:7401");
         assertThatThrownBy(() -> BindAddressValidator.checkSeeds("127.0.1.1", seeds))
                 .isInstanceOf(ResourceUnavailableException.class)

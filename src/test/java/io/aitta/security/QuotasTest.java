@@ -14,7 +14,7 @@ class QuotasTest {
     private final AtomicLong nanos = new AtomicLong(Long.MAX_VALUE - 5);
 
     @Test
-    void a_quota_allows_its_rate_and_a_burst_of_one_second() {
+    void aQuotaAllowsItsRateAndABurstOfOneSecond() {
         var quotas = Quotas.of(List.of("orders 10 -"), nanos::get);
         assertThat(takenNow(quotas, "orders")).isBetween(10, 12);
         assertThat(quotas.take("orders", 1, 0)).isBetween(1L, 101L);
@@ -25,7 +25,7 @@ class QuotasTest {
     }
 
     @Test
-    void a_rejected_request_uses_no_quota_and_gets_a_retry_delay() {
+    void aRejectedRequestUsesNoQuotaAndGetsARetryDelay() {
         var quotas = Quotas.of(List.of("orders - 1KiB"), nanos::get);
         assertThat(quotas.take("orders", 1, 10 << 10)).isZero();
         long wait = quotas.take("orders", 1, 1);
@@ -36,7 +36,7 @@ class QuotasTest {
     }
 
     @Test
-    void the_first_line_that_fits_counts_and_tables_of_one_line_share_it() {
+    void theFirstMatchingLineAppliesAndItsTablesShareTheQuota() {
         var quotas = Quotas.of(List.of("# tables", "logs.audit - -", "logs.* 1 -", ""), nanos::get);
         assertThat(takenNow(quotas, "logs.audit")).isEqualTo(1_000);
         assertThat(takenNow(quotas, "free")).isEqualTo(1_000);
@@ -45,7 +45,7 @@ class QuotasTest {
     }
 
     @Test
-    void a_replaced_file_applies_at_once() {
+    void aReplacedFileAppliesAtOnce() {
         var quotas = Quotas.of(List.of("orders 1 -"), nanos::get);
         quotas.replace(Quotas.none());
         assertThat(takenNow(quotas, "orders")).isEqualTo(1_000);
@@ -54,7 +54,7 @@ class QuotasTest {
     @ParameterizedTest
     @ValueSource(
             strings = {"orders", "orders 1", "orders 0 -", "orders x -", "or*ers 1 1", "orders -1 -", "orders 1 1 1"})
-    void a_line_that_is_wrong_is_named(String line) {
+    void anInvalidLineIsNamed(String line) {
         assertThatThrownBy(() -> Quotas.of(List.of("", line), nanos::get)).hasMessageStartingWith("quotas:2: ");
     }
 

@@ -24,7 +24,7 @@ class SecurityTest {
     private Path dir;
 
     @Test
-    void files_that_change_are_read_again_and_wrong_ones_are_not_taken() throws Exception {
+    void changedFilesAreReloadedUnlessTheyAreInvalid() throws Exception {
         String old = Tokens.create();
         String young = Tokens.create();
         var tokens = write("tokens", line(old));
@@ -49,7 +49,7 @@ class SecurityTest {
 
     /** A file may become readable without any change to its time, size and inode, for example by chmod. */
     @Test
-    void a_file_that_could_not_be_used_is_read_again_even_if_it_looks_the_same() throws Exception {
+    void aFileThatCouldNotBeUsedIsReadAgainEvenIfItLooksTheSame() throws Exception {
         String young = Tokens.create();
         String right = line(young);
         var tokens = write("tokens", line(Tokens.create()));
@@ -71,7 +71,7 @@ class SecurityTest {
     }
 
     @Test
-    void a_replaced_certificate_is_used_from_then_on() throws Exception {
+    void aReplacedCertificateIsUsedFromThenOn() throws Exception {
         var ca = new TestCa(dir.resolve("ca"), "n1=127.0.0.1").expired("old=127.0.0.1");
         var certificate = copied(ca.certificate("old"), "live.crt");
         var key = copied(ca.key("old"), "live.key");
@@ -88,7 +88,7 @@ class SecurityTest {
     }
 
     @Test
-    void missing_or_incomplete_settings_are_rejected_at_startup() {
+    void missingOrIncompleteSettingsAreRejectedAtStartup() {
         assertThatThrownBy(
                         () -> Security.open(TestSettings.with(Map.of("aitta.security.token-file", "/no/such/tokens"))))
                 .isInstanceOf(ConfigException.class)

@@ -32,13 +32,13 @@ class TlsTest {
     }
 
     @Test
-    void nodes_of_one_authority_accept_each_other() {
+    void nodesOfOneAuthorityAcceptEachOther() {
         assertThatCode(() -> meet("n2", "n1", "127.0.0.1")).doesNotThrowAnyException();
         assertThatCode(() -> meet("n2", "n1", "localhost")).doesNotThrowAnyException();
     }
 
     @Test
-    void an_untrusted_certificate_is_rejected_whoever_calls() {
+    void anUntrustedCertificateIsRejectedInBothDirections() {
         assertThatThrownBy(() -> Handshake.between(
                         untrustedCa.ofNode("n1").createClientSSLEngine("127.0.0.1", 1),
                         ours.ofNode("n1").createServerSSLEngine("127.0.0.1", 1)))
@@ -57,7 +57,7 @@ class TlsTest {
     }
 
     @Test
-    void a_peer_without_a_certificate_is_rejected_between_nodes() throws Exception {
+    void aPeerWithoutACertificateIsRejectedBetweenNodes() throws Exception {
         SSLEngine client = SSLContext.getDefault().createSSLEngine();
         client.setUseClientMode(true);
         assertThatThrownBy(() -> Handshake.between(client, ours.ofNode("n1").createServerSSLEngine("127.0.0.1", 1)))
@@ -65,7 +65,7 @@ class TlsTest {
     }
 
     @Test
-    void an_expired_certificate_is_rejected_whoever_calls() {
+    void anExpiredCertificateIsRejectedInBothDirections() {
         assertThatThrownBy(() -> meet("old", "n1", "127.0.0.1")).isInstanceOf(SSLException.class);
         assertThatThrownBy(() -> meet("n1", "old", "127.0.0.1"))
                 .isInstanceOf(SSLException.class)
@@ -73,14 +73,14 @@ class TlsTest {
     }
 
     @Test
-    void a_certificate_of_another_node_is_rejected() {
+    void aCertificateOfAnotherNodeIsRejected() {
         assertThatThrownBy(() -> meet("n1", "n2", "127.0.0.1"))
                 .isInstanceOf(SSLException.class)
                 .hasStackTraceContaining("127.0.0.1");
     }
 
     @Test
-    void replaced_files_apply_to_the_next_connection_unless_they_are_invalid() throws Exception {
+    void replacedFilesApplyToTheNextConnectionUnlessTheyAreInvalid() throws Exception {
         var certificate = copied(ours.certificate("old"), "live.crt");
         var key = copied(ours.key("old"), "live.key");
         var tls = Tls.load(new TlsFiles(certificate, key, Optional.of(ours.authority())));
@@ -101,7 +101,7 @@ class TlsTest {
     }
 
     @Test
-    void invalid_files_are_named() throws Exception {
+    void invalidFilesAreNamed() throws Exception {
         var garbage = Files.writeString(dir.resolve("garbage"), "no PEM");
         assertThatThrownBy(() -> Tls.load(new TlsFiles(garbage, ours.key("n1"), Optional.empty())))
                 .isInstanceOf(ConfigException.class)

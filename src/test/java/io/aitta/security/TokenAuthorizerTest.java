@@ -18,7 +18,7 @@ class TokenAuthorizerTest {
     private final TokenAuthorizer access = new TokenAuthorizer(file("app " + Tokens.hashed(old) + " read-write:mine"));
 
     @Test
-    void a_token_has_the_permissions_of_its_line() {
+    void aTokenHasThePermissionsOfItsLine() {
         var caller = access.caller("Bearer " + old);
         assertThat(caller.name()).isEqualTo("app");
         assertThatCode(() -> caller.require(Role.READ_WRITE, "mine")).doesNotThrowAnyException();
@@ -29,7 +29,7 @@ class TokenAuthorizerTest {
     }
 
     @Test
-    void no_token_and_an_unknown_one_are_told_apart_and_neither_is_repeated() {
+    void aMissingAndAnUnknownTokenGetDifferentErrorsThatDoNotRepeatTheToken() {
         assertThat(denied(() -> access.caller(null))).startsWith(ErrorReason.NO_TOKEN + ": ");
         assertThat(denied(() -> access.caller("Basic " + old)))
                 .startsWith(ErrorReason.NO_TOKEN + ": ")
@@ -42,7 +42,7 @@ class TokenAuthorizerTest {
     }
 
     @Test
-    void revoking_a_token_affects_open_connections() {
+    void revokingATokenAffectsOpenConnections() {
         var caller = access.caller("bearer " + old);
         access.replace(file("app " + Tokens.hashed(young) + " read-write:mine"));
         assertThat(denied(() -> caller.require(Role.READ_WRITE, "mine"))).startsWith(ErrorReason.UNKNOWN_TOKEN + ": ");
@@ -51,7 +51,7 @@ class TokenAuthorizerTest {
     }
 
     @Test
-    void changing_a_role_affects_open_connections() {
+    void changingARoleAffectsOpenConnections() {
         var caller = access.caller("Bearer " + old);
         access.replace(file("app " + Tokens.hashed(old) + " read-only:mine"));
         assertThatCode(() -> caller.require(Role.READ_ONLY, "mine")).doesNotThrowAnyException();
@@ -60,7 +60,7 @@ class TokenAuthorizerTest {
     }
 
     @Test
-    void changes_of_a_user_of_the_cluster_affect_open_connections() {
+    void changesOfAUserOfTheClusterAffectOpenConnections() {
         access.replaceUsers(List.of(user("ann", young, "read-write:hers").build()));
         var caller = access.caller("Bearer " + young);
         assertThat(caller.has(Role.READ_WRITE, "hers")).isTrue();
@@ -78,7 +78,7 @@ class TokenAuthorizerTest {
     }
 
     @Test
-    void an_old_token_works_until_the_end_of_its_overlap() {
+    void anOldTokenWorksUntilTheEndOfItsOverlap() {
         var clock = new AtomicLong(999);
         var timed = new TokenAuthorizer(file("root " + Tokens.hashed("root") + " admin"), true, clock::get);
         var overlap = OldToken.newBuilder().setTokenHash(Tokens.hashed(old)).setExpiresMillis(1_000);
@@ -94,7 +94,7 @@ class TokenAuthorizerTest {
     }
 
     @Test
-    void no_user_of_the_cluster_changes_what_a_token_of_the_file_may_do() {
+    void noClusterUserChangesThePermissionsOfATokenInTheFile() {
         access.replaceUsers(List.of(
                 user("app", young, "admin").build(),
                 user("thief", old, "read-only").build()));
@@ -107,7 +107,7 @@ class TokenAuthorizerTest {
     }
 
     @Test
-    void without_a_topology_the_file_works_and_other_tokens_may_be_retried() {
+    void withoutATopologyTheFileWorksAndOtherTokensMayBeRetried() {
         var starting = new TokenAuthorizer(file("root " + Tokens.hashed(old) + " admin"), false, () -> 0);
 
         assertThat(starting.caller("Bearer " + old).name()).isEqualTo("root");
@@ -117,7 +117,7 @@ class TokenAuthorizerTest {
     }
 
     @Test
-    void only_an_administrator_of_all_tables_reads_the_table_with_the_hashes() {
+    void onlyAnAdministratorOfAllTablesReadsTheTableWithTheHashes() {
         for (String grant : List.of("read-only", "read-write", "admin:_meta", "admin:_*", "admin")) {
             access.replaceUsers(List.of(user("ann", young, grant).build()));
             assertThat(access.caller("Bearer " + young).has(Role.READ_ONLY, "_meta"))

@@ -17,7 +17,7 @@ class TokenFileTest {
     private static final String HASH = Tokens.hashed(TOKEN);
 
     @Test
-    void what_token_create_prints_is_what_the_file_takes(@TempDir Path dir) throws Exception {
+    void aLinePrintedByTokenCreateIsValidInTheFile(@TempDir Path dir) throws Exception {
         var file = dir.resolve("tokens");
         String line = TokenFile.line("orders-app", TOKEN, TokenFile.grants("read-write:orders,orders.*"));
         Files.writeString(file, "# who may do what\n\n" + line + "\n");
@@ -31,14 +31,14 @@ class TokenFileTest {
     }
 
     @Test
-    void a_role_without_tables_is_one_for_all() {
+    void aRoleWithoutTablesAppliesToAllTables() {
         var holder = one("ops " + HASH + " admin");
         assertThat(holder.may(Role.ADMIN, Grant.ALL)).isTrue();
         assertThat(holder.may(Role.READ_WRITE, "any")).isTrue();
     }
 
     @Test
-    void roles_of_several_kinds_stand_side_by_side() {
+    void aTokenCanHaveSeveralRoles() {
         var holder = one("app " + HASH + " read-only read-write:mine");
         assertThat(holder.may(Role.READ_ONLY, "other")).isTrue();
         assertThat(holder.may(Role.READ_WRITE, "other")).isFalse();
@@ -58,21 +58,21 @@ class TokenFileTest {
             o/s HASH admin     | a user's name has
             ops plain admin    | the hash of a token is 'sha256:' and 64 hex digits
             """)
-    void a_line_that_is_wrong_is_named(String line, String complaint) {
+    void anInvalidLineIsNamed(String line, String complaint) {
         assertThatThrownBy(() -> TokenFile.parse(List.of("# first", line.replace("HASH", HASH)), "/etc/tokens"))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContainingAll("/etc/tokens:2: ", complaint);
     }
 
     @Test
-    void a_token_that_was_written_down_unhashed_is_not_repeated() {
+    void aTokenThatWasWrittenDownUnhashedIsNotRepeated() {
         assertThatThrownBy(() -> TokenFile.parse(List.of("ops " + TOKEN + " admin"), "f"))
                 .hasMessageNotContaining(TOKEN)
                 .hasMessageContaining("f:1: ");
     }
 
     @Test
-    void one_token_for_two_holders_and_a_file_without_any_are_rejected() {
+    void aTokenWithTwoHoldersAndAFileWithoutTokensAreRejected() {
         assertThatThrownBy(() -> TokenFile.parse(List.of("a " + HASH + " admin", "b " + HASH + " read-only"), "f"))
                 .hasMessageContaining("f:2: the token of 'b' is listed twice");
         assertThatThrownBy(() -> TokenFile.parse(List.of("# none"), "f")).hasMessageContaining("f has no tokens");
@@ -80,7 +80,7 @@ class TokenFileTest {
     }
 
     @Test
-    void tokens_are_long_random_and_never_the_same() {
+    void tokensAreLongRandomAndNeverTheSame() {
         assertThat(TOKEN).startsWith("aitta_").hasSize(6 + 43).isNotEqualTo(Tokens.create());
     }
 

@@ -84,7 +84,7 @@ class UnauthenticatedPeersTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"tcp", "tls-tcp"})
-    void nodes_keep_serving_and_stay_reachable_whatever_peers_send(String transport) throws Exception {
+    void nodesKeepServingAndStayReachableWhateverPeersSend(String transport) throws Exception {
         var one = node(transport);
         var other = node(transport);
         var unreachable = TestProbe.<ClusterEvent.UnreachableMember>create(other);
@@ -126,7 +126,7 @@ class UnauthenticatedPeersTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"tcp", "tls-tcp"})
-    void a_connection_with_another_protocol_is_closed(String transport) throws Exception {
+    void aConnectionWithAnotherProtocolIsClosed(String transport) throws Exception {
         var one = node(transport);
         assertThat(isHungUpOn(say(one, garbage(200)))).isTrue();
         assertThat(isHungUpOn(say(one, "GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII))))

@@ -25,12 +25,12 @@ class ClusterSimulationTest {
 
     @Test
     @Tag("slow")
-    void hundredsOfPartitionsBecomeAsThePlanWantsIt() {
+    void hundredsOfPartitionsConvergeToThePlan() {
         check(1, PARTITIONS);
     }
 
     @Test
-    void everythingBecomesAsThePlanWantsItAndNothingIsLostOnTheWay() {
+    void theClusterConvergesToThePlanWithoutLosingData() {
         Long single = Long.getLong("aitta.sim.cluster");
         long first = single != null ? single : Tier.firstSeed();
         long count = single != null ? 1 : Tier.seeds("aitta.sim.clusters", 2, 15);
@@ -81,7 +81,7 @@ class ClusterSimulationTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("slow")
-    void aMistakeIsNoticed(ClusterBug bug) {
+    void findsEveryPlantedBug(ClusterBug bug) {
         for (long seed = 1; seed <= SEEDS_FOR_A_BUG; seed++) {
             try {
                 ClusterSimulation.run(seed, bug, FEW_PARTITIONS, null);

@@ -89,7 +89,7 @@ class MoveFaultsSimulationTest {
                 "MIGRATION_PHASE_CANCELLED",
                 "MIGRATION_PHASE_FAILED"
             })
-    void whoeverCrashesAtThisStepTheMoveCompletesOrRollsBackAndLeavesNothingBehind(MigrationPhase step) {
+    void aMoveCompletesOrRollsBackCleanlyWhicheverNodeCrashesAtAnyStep(MigrationPhase step) {
         var outcomes = new EnumMap<Move.Outcome, Integer>(Move.Outcome.class);
         for (Victim victim : Victim.values()) {
             for (Source source : Source.values()) {

@@ -13,7 +13,7 @@ class PlantedBugTest {
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-    void isFound(PlantedBug bug) {
+    void theSimulationFindsEveryPlantedBug(PlantedBug bug) {
         for (long seed = 1; seed <= SEEDS; seed++) {
             var failure = Seeds.failure(seed, bug);
             if (failure != null) {

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 @Tag("seeded")
 class SimulationTest {
     @Test
-    void keepsItsPromisesInEveryWorld() {
+    void allInvariantsHoldForEverySeed() {
         var single = Long.getLong("aitta.sim.seed");
         long first = single != null ? single : Tier.firstSeed();
         long count = single != null ? 1 : Tier.seeds("aitta.sim.seeds", 100, 1000);

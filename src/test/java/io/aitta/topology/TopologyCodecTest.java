@@ -29,7 +29,7 @@ class TopologyCodecTest {
 
     /** Before compression, whose bytes depend on the version of zlib. */
     @Test
-    void aTopologyHasTheseBytes() {
+    void theBytesOfATopologyNeverChange() {
         Topology topology = withEveryField();
         assertThat(TopologyCodec.decode(TopologyCodec.encode(topology))).isEqualTo(topology);
         assertThat(HexFormat.of().formatHex(TopologyCodec.record(topology).toByteArray()))
@@ -112,7 +112,7 @@ class TopologyCodecTest {
     }
 
     @Test
-    void whatIsNoTopologyOrOfAnotherVersionIsRejected() throws IOException {
+    void invalidBytesAndAnotherRecordVersionAreRejected() throws IOException {
         assertThatThrownBy(() -> TopologyCodec.decode(new byte[] {1, 2, 3}))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("not a topology");

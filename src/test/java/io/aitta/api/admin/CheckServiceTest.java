@@ -131,14 +131,14 @@ class CheckServiceTest {
     }
 
     @Test
-    void a_plan_for_an_earlier_epoch_does_not_show_that_nothing_will_move() {
+    void aPlanForAnEarlierEpochDoesNotShowThatNothingWillMove() {
         assertThat(beforeRestart()).isEmpty();
         planAge = 1;
         assertThat(beforeRestart()).singleElement().asString().contains("has not planned the moves for epoch");
     }
 
     @Test
-    void an_upgrade_is_advice_and_does_not_block_a_restart() {
+    void anUpgradeIsAdviceAndDoesNotBlockARestart() {
         upgrade("n001");
         assertThat(onlyFinding().getMessage())
                 .isEqualTo("the nodes run different releases: " + Release.CURRENT.name()
@@ -153,7 +153,7 @@ class CheckServiceTest {
     }
 
     @Test
-    void a_restart_is_not_over_until_the_node_has_registered_its_release() {
+    void aRestartIsNotOverUntilTheNodeHasRegisteredItsRelease() {
         nodes.report(new NodeId("n001"), report -> report.getVitalsBuilder().setRelease("next"));
         assertThat(beforeRestart()).containsExactly("node n001 has not registered its release next yet");
     }
@@ -164,7 +164,7 @@ class CheckServiceTest {
     }
 
     @Test
-    void a_hot_slot_is_reported_without_its_key() {
+    void aHotSlotIsReportedWithoutItsKey() {
         var partition = view.current().partitionsOf("users").get(0);
         var usage =
                 PrimaryUsage.newBuilder().setLastSlot(partition.slots().last()).setBusy(0.9);
@@ -181,7 +181,7 @@ class CheckServiceTest {
     }
 
     @Test
-    void a_child_that_has_not_started_is_critical_only_if_its_parent_has_no_primary() {
+    void aChildThatHasNotStartedIsCriticalOnlyIfItsParentHasNoPrimary() {
         var next = view.current().toBuilder();
         next.split(new PartitionId("users", 1, 0));
         view = TestViews.of(next.build());
@@ -301,7 +301,7 @@ class CheckServiceTest {
     }
 
     @Test
-    void aNodeThatReachesNoMajoritySaysOnlyThat() {
+    void aNodeThatReachesNoMajorityReportsNoOtherProblem() {
         nodes.with("n002", NodeState.DOWN);
         nodes.silent.add(new NodeId("n003"));
         planned = OptionalInt.empty();
@@ -313,7 +313,7 @@ class CheckServiceTest {
     }
 
     @Test
-    void anUnhealthyNodeIsNamedWithTheCauseAndWhatToDo() {
+    void anUnhealthyNodeIsNamedWithTheCauseAndAdvice() {
         nodes.faults.put(new NodeId("n002"), new Fault(Fault.Kind.DISK_SLOW, "the disk of node n002 is slow"));
         finds(
                 CheckVerdict.CHECK_VERDICT_DEGRADED,
@@ -322,7 +322,7 @@ class CheckServiceTest {
     }
 
     @Test
-    void nodesWhoseDisksHangAreNotMistakenForAPartitionOfTheNetwork() {
+    void hungDisksAreNotMistakenForANetworkPartition() {
         for (var node : List.of(new NodeId("n002"), new NodeId("n003"))) {
             nodes.faults.put(node, new Fault(Fault.Kind.DISK_HUNG, "the disk of node " + node + " hangs"));
             nodes.silent.add(node);
@@ -360,7 +360,7 @@ class CheckServiceTest {
     }
 
     @Test
-    void aPrimaryThatReachesNoMajorityIsNone() {
+    void aPrimaryThatReachesNoMajorityIsReportedAsMissing() {
         nodes.groups.add(new PartitionReport(
                 new PartitionId("users", 1, 0),
                 new NodeId("n001"),
@@ -466,7 +466,7 @@ class CheckServiceTest {
     }
 
     @Test
-    void aReaderThatIsAboutToLoseItsPlaceInTheBinlogIsAdvice() {
+    void aReaderThatIsAboutToLoseItsBinlogPositionIsReportedAsAdvice() {
         nodes.report(new NodeId("n002"), report -> report.getRetentionBuilder()
                 .setBudgetBytes(10 * GIB)
                 .setNeededBytes(7 * GIB)

@@ -78,7 +78,7 @@ class InfoReportTest {
                     .build());
 
     @Test
-    void trafficIsAddedUpOverNodesEachByItsOwnWindow() {
+    void trafficIsSummedOverNodesUsingEachNodesOwnWindow() {
         var report = new InfoReport(
                 "users", partitions, Map.of(N1, statistics(10, 100, 50, 20), N2, statistics(5, 100, 0, 0)));
         assertThat(report.traffic().getReadsPerSecond()).isEqualTo(30);
@@ -105,7 +105,7 @@ class InfoReportTest {
     }
 
     @Test
-    void aNodeIsReportedWithWhatItHolds() {
+    void aNodeIsReportedWithItsReplicas() {
         var report = new InfoReport("users", partitions, Map.of(N2, statistics(10, 10, 0, 0)));
         var node =
                 Node.newBuilder().setId("n2").setState(NodeState.NODE_STATE_UP).build();
@@ -122,7 +122,7 @@ class InfoReportTest {
     }
 
     @Test
-    void aSilentNodeIsReportedAsSuch() {
+    void aSilentNodeIsReportedAsNotResponding() {
         var node = Node.newBuilder()
                 .setId("n9")
                 .setState(NodeState.NODE_STATE_DOWN)

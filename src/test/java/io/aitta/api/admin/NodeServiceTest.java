@@ -64,7 +64,7 @@ class NodeServiceTest {
     }
 
     @Test
-    void a_node_is_reported_with_its_load_and_what_it_holds() {
+    void aNodeIsReportedWithItsLoadAndItsReplicas() {
         nodes.replica(
                 "n001",
                 new PartitionId("users", 1, 0),
@@ -81,7 +81,7 @@ class NodeServiceTest {
     }
 
     @Test
-    void what_a_drained_node_cannot_give_away_is_described() {
+    void theUnmovableReplicasOfADrainedNodeAreDescribed() {
         var n1 = DescribeNodeRequest.newBuilder().setNode("n001").build();
         change(next -> next.put(view.current().node(N1).orElseThrow().drained(Optional.empty())));
         assertThat(done(admin.describeNode(n1, soon())).getStrandedList()).isEmpty();
@@ -94,7 +94,7 @@ class NodeServiceTest {
     }
 
     @Test
-    void joining_drained_and_removed_nodes_are_reported_as_such() {
+    void joiningDrainedAndRemovedNodesAreReportedWithTheirState() {
         nodes.with("n005", NodeState.UP).with("n003", NodeState.UNREACHABLE).with("n004", NodeState.DOWN);
         change(next ->
                 next.put(view.current().node(new NodeId("n002")).orElseThrow().drained(Optional.empty())));
@@ -119,7 +119,7 @@ class NodeServiceTest {
     }
 
     @Test
-    void an_id_is_reported_once_however_often_its_node_was_removed_and_came_back() {
+    void anIdIsReportedOnceHoweverOftenItsNodeWasRemovedAndCameBack() {
         var cluster = PublicTopologyTest.cluster(16, Map.of());
         for (int number = 5; number <= 16; number++) {
             comesAndGoes(cluster.node(new NodeId("n%03d".formatted(number))).orElseThrow());
@@ -149,7 +149,7 @@ class NodeServiceTest {
     }
 
     @Test
-    void the_consequences_of_a_forced_removal_are_reported_first() {
+    void theConsequencesOfAForcedRemovalAreReportedFirst() {
         nodes.with("n001", NodeState.DOWN);
         var harmless = done(remove("n001", true, true));
         assertThat(harmless.getReplicasToReplace()).isEqualTo(3);
@@ -177,7 +177,7 @@ class NodeServiceTest {
     }
 
     @Test
-    void a_dry_run_is_rejected_as_the_removal_would_be() {
+    void aDryRunIsRejectedAsTheRemovalWouldBe() {
         assertThat(rejection(() -> remove("n001", false, true)).reason()).isEqualTo(ErrorReason.NODE_NOT_EMPTY);
         assertThat(rejection(() -> remove("n001", true, true)).reason()).isEqualTo(ErrorReason.NODE_IS_UP);
         assertThat(rejection(() -> remove("n009", false, true)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);

@@ -34,7 +34,7 @@ class PublicTopologyTest {
     private static final PartitionId MOVED = new PartitionId("users", 1, 7);
 
     @Test
-    void a_move_changes_only_its_partition() {
+    void aMoveChangesOnlyItsPartition() {
         Topology before = cluster(4, Map.of("orders", 8, "users", 16));
         var first = encode(before);
         Topology after = before.toBuilder().begin(move(before)).build();
@@ -59,7 +59,7 @@ class PublicTopologyTest {
     }
 
     @Test
-    void node_overrides_and_under_replicated_partitions_are_reported() {
+    void nodeOverridesAndUnderReplicatedPartitionsAreReported() {
         Topology before = cluster(4, Map.of("users", 16));
         Topology after = before.toBuilder()
                 .put(before.node(new NodeId("n002")).orElseThrow().drained(Optional.of(new NodeId("n003"))))
@@ -77,7 +77,7 @@ class PublicTopologyTest {
 
     /** 10,000 partitions over 50 nodes: each step of a move is below 1 KiB. */
     @Test
-    void a_step_of_one_partition_among_thousands_is_a_small_message() {
+    void aStepOfOnePartitionAmongThousandsIsASmallMessage() {
         var tables = new TreeMap<>(Map.of("users", 250));
         while (tables.size() < 40) {
             tables.put("t" + tables.size(), 250);

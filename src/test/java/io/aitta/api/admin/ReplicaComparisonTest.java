@@ -65,7 +65,7 @@ class ReplicaComparisonTest {
     }
 
     @Test
-    void replicasThatHoldTheSameAtOneIndexAreEqual() {
+    void replicasWithTheSameDataAtOneIndexAreEqual() {
         for (var node : List.of("n001", "n002", "n003")) {
             digest(node, 77, SAME);
         }
@@ -79,7 +79,7 @@ class ReplicaComparisonTest {
     }
 
     @Test
-    void theOneThatHoldsSomethingElseIsNamedWithWhatDiffers() {
+    void aDivergentReplicaIsNamedWithTheDifference() {
         digest("n001", 77, OTHER);
         digest("n002", 77, SAME);
         digest("n003", 77, SAME);
@@ -96,7 +96,7 @@ class ReplicaComparisonTest {
     }
 
     @Test
-    void aLogThatHasTheEntryElsewhereDiffersWhateverIsStored() {
+    void aReplicaWithTheEntryAtAnotherIndexDiffersRegardlessOfItsData() {
         digest("n001", 77, SAME);
         digest("n002", 77, SAME);
         digest("n003", 78, SAME);
@@ -151,7 +151,7 @@ class ReplicaComparisonTest {
     }
 
     @Test
-    void aPartitionThatIsNotThereIsRejected() {
+    void anUnknownPartitionIsRejected() {
         var absent = CompareReplicasRequest.newBuilder()
                 .setTable("users")
                 .setPartition(1)

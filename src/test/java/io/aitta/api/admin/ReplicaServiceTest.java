@@ -96,7 +96,7 @@ class ReplicaServiceTest {
     // ---- state of partitions ------------------------------------------------------------------------------------
 
     @Test
-    void a_partition_is_reported_with_what_each_of_its_nodes_says() {
+    void aPartitionIsReportedWithTheStatusFromEachOfItsNodes() {
         holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
         holds("n002", replica(Role.ROLE_SECONDARY, 7, 90));
         nodes.silent.add(N3);
@@ -111,14 +111,14 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_node_that_may_be_cut_off_does_not_claim_that_a_partition_has_no_primary() {
+    void aNodeThatMayBeCutOffDoesNotClaimThatAPartitionHasNoPrimary() {
         List.of("n001", "n002", "n004").forEach(node -> nodes.with(node, NodeState.DOWN));
         holds("n003", replica(Role.ROLE_SECONDARY, 7, 100));
         assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_UNSPECIFIED);
     }
 
     @Test
-    void a_node_that_is_not_up_but_still_votes_may_be_the_primary() {
+    void aNodeThatIsNotUpButStillVotesMayBeThePrimary() {
         nodes.with("n001", NodeState.DOWN).voting.add(N1);
         holds("n002", replica(Role.ROLE_SECONDARY, 7, 100));
         assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_UNSPECIFIED);
@@ -131,7 +131,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_move_to_a_node_that_lacks_the_space_is_rejected() {
+    void aMoveToANodeThatLacksTheSpaceIsRejected() {
         nodes.report(N1, report -> report.getUsageBuilder().putReplicaBytes(FIRST.toString(), 90 << 20));
         nodes.report(N4, report -> report.getUsageBuilder().setBytesAboveReserve(100 << 20));
         var request = MigrateRequest.newBuilder()
@@ -149,7 +149,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_primary_that_the_topology_does_not_know_yet_is_reported() {
+    void aPrimaryThatTheTopologyDoesNotKnowYetIsReported() {
         holds("n001", replica(Role.ROLE_SECONDARY, 9, 100));
         holds("n002", replica(Role.ROLE_PRIMARY, 9, 100));
         var partition = describe().getPartition();
@@ -159,7 +159,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_partition_is_slowed_down_stuck_without_primary_or_not_known() {
+    void thePartitionStateIsDerivedFromTheReportsOfItsReplicas() {
         holds("n001", replica(Role.ROLE_PRIMARY, 7, 100).setSlowedDown(true));
         assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_SLOWDOWN);
         nodes.replicas.clear();
@@ -179,7 +179,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void all_partitions_of_a_table_are_told_at_once() {
+    void allPartitionsOfATableAreListedInOneResponse() {
         holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
         var listed = done(replicas.listPartitions(live(), soon()));
         assertThat(listed.getPartitionsList()).hasSize(4);
@@ -189,7 +189,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_replica_that_waits_for_a_snapshot_is_reported_as_receiving_it() {
+    void aReplicaThatWaitsForASnapshotIsReportedAsReceivingIt() {
         holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
         holds("n002", replica(Role.ROLE_SECONDARY, 7, 99));
         holds("n003", replica(Role.ROLE_SECONDARY, 7, 99));
@@ -216,7 +216,7 @@ class ReplicaServiceTest {
     // ---- moves --------------------------------------------------------------------------------------------------
 
     @Test
-    void a_move_that_cannot_continue_reports_what_it_waits_for() {
+    void aBlockedMoveReportsTheReason() {
         begin(Optional.empty(), Optional.of(N2), ReplicaInfo.Role.VOTER);
         group(
                 N1,
@@ -231,7 +231,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_move_is_reported_step_by_step_as_the_group_stands() {
+    void thePhaseOfAMoveFollowsTheStateOfItsGroup() {
         begin(Optional.of(N4), Optional.of(N1), ReplicaInfo.Role.VOTER);
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_WAITING);
         assertThat(migration().getMessage()).isEqualTo("the partition's primary does not respond");
@@ -277,7 +277,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void finished_moves_are_listed_only_on_request() {
+    void finishedMovesAreListedOnlyOnRequest() {
         begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.LEARNER);
         execute(new TopologyCommand.EndMoves(
                 List.of(new MoveEnd(1, Move.Outcome.FAILED, "node n004 was away for too long")), 77));
@@ -293,7 +293,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void how_many_moves_wait_is_asked_of_the_orchestrator() {
+    void theNumberOfPlannedMovesComesFromTheOrchestrator() {
         var listed = done(replicas.listMigrations(ListMigrationsRequest.getDefaultInstance(), soon()));
         assertThat(listed.getPlanned()).isEqualTo(5);
         assertThat(listed.getBalancingPaused()).isFalse();
@@ -302,7 +302,7 @@ class ReplicaServiceTest {
     // ---- admin commands -----------------------------------------------------------------------------------------
 
     @Test
-    void a_manual_move_is_returned_with_its_id() {
+    void aManualMoveIsReturnedWithItsId() {
         begin(Optional.of(N4), Optional.of(N1), ReplicaInfo.Role.VOTER);
         var moved = done(replicas.migrate(
                 MigrateRequest.newBuilder()
@@ -321,7 +321,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_rejection_keeps_the_message_of_the_orchestrator() {
+    void aRejectionKeepsTheMessageOfTheOrchestrator() {
         commandResponse = new OrchestratorReply.Rejected(ErrorReason.ALREADY_A_REPLICA, "node n001 holds one");
         var request =
                 AddReplicaRequest.newBuilder().setTable("users").setNode("n001").build();
@@ -330,7 +330,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_transfer_completes_when_the_topology_shows_it() {
+    void aTransferCompletesWhenTheTopologyShowsIt() {
         var transfer = replicas.transferPrimary(transferTo("n002"), soon()).toCompletableFuture();
         assertThat(submitted).containsExactly(AdminRequests.preferPrimary("users", 0, N2));
         assertThat(transfer).isNotDone();
@@ -340,7 +340,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_transfer_that_takes_too_long_is_reported_as_in_progress() {
+    void aTransferThatTakesTooLongIsReportedAsInProgress() {
         assertThat(done(replicas.transferPrimary(transferTo("n002"), Responses.withinMillis(150)))
                         .getDone())
                 .isFalse();
@@ -350,7 +350,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_plan_is_shown_and_bound_to_its_epoch() {
+    void aPlanIsShownAndBoundToItsEpoch() {
         var dry = done(
                 replicas.rebalance(RebalanceRequest.newBuilder().setDryRun(true).build(), soon()));
         assertThat(dry.getEpoch()).isEqualTo(12);
@@ -369,7 +369,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void the_plan_for_a_node_that_came_empty_fills_it() {
+    void theRebalancePlanFillsAnEmptyNewNode() {
         Topology even = PublicTopologyTest.cluster(4, Map.of("users", 16));
         var crowded = new HashMap<>(Map.of("users", 16));
         var five = PublicTopologyTest.cluster(5, crowded);
@@ -388,7 +388,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void the_plan_leaves_the_topologys_own_table_alone_as_a_rebalance_does() {
+    void theRebalancePlanLeavesOutTheMetaTable() {
         var infos = List.of(node("n001", "a"), node("n002", "a"), node("n003", "a"), node("n004", "b"));
         var meta = new TableInfo("_meta", Epoch.ZERO, 1, 3);
         var held = List.of(PartitionInfo.bootstrapped(PartitionId.META, List.of(N1, N2, N3)));
@@ -403,7 +403,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_replica_without_data_cannot_be_the_survivor() {
+    void aReplicaWithoutDataCannotBeTheSurvivor() {
         begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.VOTER);
         holds("n004", replica(Role.ROLE_LEARNER, 0, 0));
         var request = RecoverPartitionRequest.newBuilder().setTable("users").setAcceptLoss(true);
@@ -419,7 +419,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_partition_whose_primary_has_a_majority_is_not_recovered() {
+    void aPartitionWhosePrimaryHasAMajorityIsNotRecovered() {
         begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.VOTER);
         holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
         var lost = new Peer(new LogIndex(90), false, false, false);
@@ -437,7 +437,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void nothing_is_recovered_while_a_node_that_may_have_the_primary_does_not_respond() {
+    void nothingIsRecoveredWhileANodeThatMayHaveThePrimaryDoesNotRespond() {
         holds("n002", replica(Role.ROLE_SECONDARY, 7, 90));
         var request = RecoverPartitionRequest.newBuilder()
                 .setTable("users")
@@ -455,7 +455,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void without_a_named_survivor_the_one_whose_log_is_ahead_continues() {
+    void theMostCompleteLogIsRecoveredIfNoSurvivorIsNamed() {
         // n001 was cut off as primary of term 6. Since then it has written many entries that no other replica has.
         holds("n001", replica(Role.ROLE_SECONDARY, 6, 120));
         holds("n002", replica(Role.ROLE_SECONDARY, 7, 95));

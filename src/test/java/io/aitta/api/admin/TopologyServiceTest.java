@@ -56,7 +56,7 @@ class TopologyServiceTest {
                     new HistoryReply.Found<>(changes.subList((int) after.value(), (int) to.value()))));
 
     @Test
-    void a_difference_holds_what_changed_and_how_it_came() {
+    void aDiffContainsTheChangesAndTheirHistory() {
         epochs.add(Topology.EMPTY);
         happens(BOOTSTRAP);
         happens(new TopologyCommand.ByAdmin(AdminRequests.setNodeWeight(N1, 9), Set.of(N1)));
@@ -86,7 +86,7 @@ class TopologyServiceTest {
     }
 
     @Test
-    void a_past_topology_is_shown_and_one_that_never_was_is_not_found() {
+    void aPastTopologyIsShownAndAnUnknownEpochIsNotFound() {
         epochs.add(Topology.EMPTY);
         happens(BOOTSTRAP);
         assertThat(done(history.getTopology(

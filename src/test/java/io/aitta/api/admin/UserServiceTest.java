@@ -50,7 +50,7 @@ class UserServiceTest {
     }
 
     @Test
-    void hashes_are_listed_on_request_only_and_never_those_of_the_file() {
+    void tokenHashesAreListedOnlyOnRequestAndNeverForTheTokenFile() {
         var plain = Responses.done(users().listUsers(ListUsersRequest.getDefaultInstance()));
         var withHashes = Responses.done(
                 users().listUsers(ListUsersRequest.newBuilder().setHashes(true).build()));
@@ -65,7 +65,7 @@ class UserServiceTest {
     }
 
     @Test
-    void the_response_says_where_a_revocation_has_no_effect() {
+    void theResponseSaysWhereARevocationHasNoEffect() {
         assertThat(revoke("app")).isEmpty();
         assertThat(revoke("root")).singleElement().asString().startsWith("the token file has a user 'root' too");
 

@@ -331,7 +331,7 @@ class AdminRejectionsTest {
     }
 
     @Test
-    void an_invalid_request_is_rejected_with_the_reason_the_field_and_the_valid_values() {
+    void anInvalidRequestIsRejectedWithTheReasonTheFieldAndTheValidValues() {
         for (Nonsense one : nonsense()) {
             open.admin.submitted.clear();
             var rejection = rejected(() -> call(one.request())).with(one.code(), one.reason());
@@ -344,7 +344,7 @@ class AdminRejectionsTest {
     }
 
     @Test
-    void no_method_is_forgotten() {
+    void theInvalidRequestsCoverEveryAdminMethod() {
         var methods = new HashSet<String>();
         nonsense().forEach(one -> methods.add(method(one.request())));
         AdminProto.getDescriptor().getServices().get(0).getMethods().stream()
@@ -354,13 +354,13 @@ class AdminRejectionsTest {
     }
 
     @Test
-    void a_child_that_this_node_does_not_know_yet_is_left_to_the_orchestrator() {
+    void aChildThatThisNodeDoesNotKnowYetIsLeftToTheOrchestrator() {
         call(migrate("default", 16, "n1", "n2").build());
         assertThat(open.admin.submitted).last().isInstanceOf(MigrateRequest.class);
     }
 
     @Test
-    void a_plausible_request_is_left_to_the_orchestrator() {
+    void aPlausibleRequestIsLeftToTheOrchestrator() {
         call(migrate("just-created", LAST, "n8", "n9").setExpectedEpoch(0).build());
         assertThat(open.admin.submitted).last().isInstanceOf(MigrateRequest.class);
         call(SetTableReplicasRequest.newBuilder()
@@ -379,7 +379,7 @@ class AdminRejectionsTest {
 
     /** The cluster port drops a message of more than 2 MiB, so such a request would time out. */
     @Test
-    void unknown_fields_do_not_travel_to_the_orchestrator() {
+    void unknownFieldsAreNotForwardedToTheOrchestrator() {
         var unknown = UnknownFieldSet.newBuilder()
                 .addField(
                         999,
@@ -399,7 +399,7 @@ class AdminRejectionsTest {
     }
 
     @Test
-    void a_command_that_is_too_large_for_the_orchestrator_is_rejected() {
+    void aCommandThatIsTooLargeForTheOrchestratorIsRejected() {
         var request = SetNodeZoneRequest.newBuilder().setNode("n1").setZone("z".repeat(70_000));
 
         rejected(() -> call(request.build()))

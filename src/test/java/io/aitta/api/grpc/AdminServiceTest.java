@@ -36,7 +36,7 @@ class AdminServiceTest {
     }
 
     @Test
-    void a_table_is_created_and_dropped_by_the_orchestrator() {
+    void aTableIsCreatedAndDroppedByTheOrchestrator() {
         assertThat(admin.createTable(create("users").setPartitions(256).build()).getEpoch())
                 .isEqualTo(4);
         open.admin.response = new OrchestratorReply.Done(5, 0);
@@ -50,7 +50,7 @@ class AdminServiceTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "a/b", "ä", "two words", "-dash", "a@1", "."})
-    void an_invalid_name_is_rejected_before_it_reaches_the_orchestrator(String name) {
+    void anInvalidNameIsRejectedBeforeItReachesTheOrchestrator(String name) {
         rejected(() -> admin.createTable(create(name).build())).with(Code.INVALID_ARGUMENT, "BAD_TABLE_NAME");
         rejected(() -> admin.dropTable(
                         DropTableRequest.newBuilder().setName(name).build()))
@@ -58,7 +58,7 @@ class AdminServiceTest {
     }
 
     @Test
-    void the_systems_own_tables_are_protected() {
+    void systemTablesAreProtected() {
         rejected(() -> admin.dropTable(
                         DropTableRequest.newBuilder().setName("_meta").build()))
                 .with(Code.FAILED_PRECONDITION, "TABLE_PROTECTED");
@@ -66,7 +66,7 @@ class AdminServiceTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 257, 100_000, -1})
-    void no_partitions_or_too_many_are_rejected(int partitions) {
+    void aPartitionCountOutOfRangeIsRejected(int partitions) {
         rejected(() -> admin.createTable(create("t").setPartitions(partitions).build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_PARTITIONS")
                 .blaming("partitions")
@@ -75,7 +75,7 @@ class AdminServiceTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 8, -1})
-    void no_replicas_or_too_many_are_rejected(int replicas) {
+    void aReplicaCountOutOfRangeIsRejected(int replicas) {
         rejected(() -> admin.createTable(create("t").setReplicas(replicas).build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_REPLICAS")
                 .blaming("replicas")
@@ -108,7 +108,7 @@ class AdminServiceTest {
                 "QUORUM_AT_RISK",
                 "RECOVERY_NOT_NEEDED"
             })
-    void every_rejection_of_an_admin_command_keeps_its_reason(ErrorReason reason) {
+    void everyRejectionOfAnAdminCommandKeepsItsReason(ErrorReason reason) {
         open.admin.response = OrchestratorReply.Rejected.of(new Rejection(reason, "because"));
         Code code = reason == ErrorReason.PARTITION_NOT_FOUND
                 ? Code.NOT_FOUND
@@ -119,7 +119,7 @@ class AdminServiceTest {
     }
 
     @Test
-    void an_orchestrator_that_cannot_write_counts_as_missing() {
+    void anOrchestratorThatCannotWriteCountsAsMissing() {
         open.admin.response = new OrchestratorReply.Rejected(ErrorReason.NO_PRIMARY, "_meta has none");
         rejected(() -> admin.createTable(create("t").build())).with(Code.UNAVAILABLE, "NO_ORCHESTRATOR");
         open.admin.response = new OrchestratorReply.Rejected(ErrorReason.NO_QUORUM, "of _meta");
@@ -127,13 +127,13 @@ class AdminServiceTest {
     }
 
     @Test
-    void an_unknown_outcome_says_that_it_is_unknown() {
+    void anUnknownOutcomeIsReportedAsUnknown() {
         open.admin.response = new OrchestratorReply.Unknown("the orchestrator moved");
         rejected(() -> admin.createTable(create("t").build())).with(Code.UNKNOWN, "OUTCOME_UNKNOWN");
     }
 
     @Test
-    void queries_are_served_from_the_local_topology() {
+    void queriesAreServedFromTheLocalTopology() {
         assertThat(admin.getTopology(GetTopologyRequest.getDefaultInstance())).isEqualTo(open.topology.current());
         assertThat(admin.listTables(ListTablesRequest.getDefaultInstance()).getTablesList())
                 .hasSize(1);
@@ -155,7 +155,7 @@ class AdminServiceTest {
     }
 
     @Test
-    void an_unknown_table_is_not_found() {
+    void anUnknownTableIsNotFound() {
         rejected(() -> admin.describeTable(
                         DescribeTableRequest.newBuilder().setName("users").build()))
                 .with(Code.NOT_FOUND, "TABLE_NOT_FOUND")
@@ -166,7 +166,7 @@ class AdminServiceTest {
     }
 
     @Test
-    void altering_a_table_changes_only_the_given_options() {
+    void alteringATableChangesOnlyTheGivenOptions() {
         admin.alterTable(alter(TableOptions.newBuilder().setMaxValueBytes(9)));
         assertThat(open.admin.submitted)
                 .containsExactly(AdminRequests.alterTable(
@@ -174,7 +174,7 @@ class AdminServiceTest {
     }
 
     @Test
-    void options_out_of_their_bounds_are_rejected_by_name() {
+    void optionsOutOfTheirBoundsAreRejectedByName() {
         rejected(() -> admin.alterTable(alter(TableOptions.newBuilder())))
                 .with(Code.INVALID_ARGUMENT, "BAD_OPTION")
                 .saying("nothing to alter");

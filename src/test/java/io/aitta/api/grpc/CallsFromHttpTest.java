@@ -21,7 +21,7 @@ class CallsFromHttpTest {
 
     /** Otherwise two reads from a stalled disk would block both threads that serve health checks. */
     @Test
-    void the_store_is_not_read_on_the_calling_thread() throws Exception {
+    void theStoreIsNotReadOnTheCallingThread() throws Exception {
         try (var open = new OpenServer()) {
             var reader = new CompletableFuture<Thread>();
             open.partitions.afterGet = () -> reader.complete(Thread.currentThread());
@@ -34,7 +34,7 @@ class CallsFromHttpTest {
     }
 
     @Test
-    void a_write_is_not_started_after_its_deadline() throws Exception {
+    void aWriteIsNotStartedAfterItsDeadline() throws Exception {
         try (var open = new OpenServer()) {
             var set = SetRequest.newBuilder().setTable("default").setKey(KEY).build();
 

@@ -39,7 +39,7 @@ class EveryMethodTest extends SingleNodeFixture {
     }
 
     @Test
-    void everyMethodRespondsToAnEmptyRequestOrSaysWhatItLacks() {
+    void everyMethodAcceptsAnEmptyRequestOrNamesTheMissingInput() {
         assertThat(methods()).isNotEmpty().allSatisfy(EveryMethodTest::assertImplemented);
     }
 

@@ -144,7 +144,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void without_a_token_only_health_checks_are_served() {
+    void withoutATokenOnlyHealthChecksAreServed() {
         for (var method : methods().toList()) {
             if (!FOR_EVERYONE.contains(name(method))) {
                 assertThat(respond(method, null)).as(name(method)).isEqualTo("UNAUTHENTICATED NO_TOKEN");
@@ -154,7 +154,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void with_an_unknown_token_only_health_checks_are_served() {
+    void withAnUnknownTokenOnlyHealthChecksAreServed() {
         for (var method : methods().toList()) {
             if (!FOR_EVERYONE.contains(name(method))) {
                 assertThat(respond(method, UNKNOWN)).as(name(method)).isEqualTo("UNAUTHENTICATED UNKNOWN_TOKEN");
@@ -163,7 +163,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void a_token_of_another_table_is_rejected_on_every_method_not_listed_as_open_to_all() {
+    void aTokenOfAnotherTableIsRejectedByEveryRestrictedMethod() {
         var before = open.partitions.contents();
         for (var method : methods().toList()) {
             String name = name(method);
@@ -180,7 +180,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void each_call_of_a_session_is_authorized_for_its_own_table() throws Exception {
+    void eachCallOfASessionIsAuthorizedForItsOwnTable() throws Exception {
         for (var request : callRequests()) {
             assertThat(inSession(call(request), OF_ANOTHER_TABLE))
                     .as(request.getName())
@@ -195,7 +195,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void a_redis_command_needs_the_role_for_what_it_does() throws Exception {
+    void aRedisCommandNeedsTheRoleThatMatchesItsEffect() throws Exception {
         assertThat(inSession(redis("LLEN"), READER)).isNotEqualTo("PERMISSION_DENIED");
         assertThat(inSession(redis("LLEN"), OF_ANOTHER_TABLE)).isEqualTo("PERMISSION_DENIED");
         assertThat(inSession(redis("EVAL_RO"), READER)).isNotEqualTo("PERMISSION_DENIED");
@@ -204,7 +204,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void only_an_administrator_makes_a_table_follow_redis() throws Exception {
+    void onlyAnAdministratorMakesATableFollowRedis() throws Exception {
         assertThat(inSession(redis("FOLLOW", "STOP"), WRITER)).isEqualTo("PERMISSION_DENIED");
         byte[] request =
                 redis("FOLLOW", "START", "run", "0").getCalls(0).getExecute().toByteArray();
@@ -213,7 +213,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void scripts_can_be_withheld_from_a_token() throws Exception {
+    void scriptsCanBeWithheldFromAToken() throws Exception {
         for (String command : List.of("EVAL", "EVAL_RO", "EVALSHA", "evalsha_ro")) {
             assertThat(inSession(redis(command), WITHOUT_SCRIPTS)).as(command).isEqualTo("PERMISSION_DENIED");
             byte[] request = redis(command).getCalls(0).getExecute().toByteArray();
@@ -225,7 +225,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void a_script_is_stored_for_the_token_that_sent_it() throws Exception {
+    void aScriptIsStoredForTheTokenThatSentIt() throws Exception {
         String sha = Scripts.sha(ByteString.copyFromUtf8("return 1"));
         byte[] bySha = redis("EVALSHA", sha, "0").getCalls(0).getExecute().toByteArray();
         inSession(redis("EVAL", "return 1", "0"), WRITER);
@@ -245,7 +245,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void a_reader_of_the_table_reads_and_does_nothing_else() {
+    void aReaderOfTheTableReadsAndDoesNothingElse() {
         for (var method : methods().toList()) {
             String name = name(method);
             boolean allowed = FOR_READERS_OF_THE_TABLE.contains(name)
@@ -259,7 +259,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void a_writer_of_the_table_reads_and_writes_and_administers_nothing() {
+    void aWriterOfTheTableReadsAndWritesAndAdministersNothing() {
         for (var method : methods().toList()) {
             String name = name(method);
             boolean allowed = name.startsWith("Kv/")
@@ -273,7 +273,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void an_administrator_of_a_table_administers_that_table_and_not_the_cluster() {
+    void anAdministratorOfATableAdministersThatTableAndNotTheCluster() {
         for (var method :
                 methods().filter(one -> name(one).startsWith("Admin/")).toList()) {
             String name = name(method);
@@ -287,14 +287,14 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void an_administrator_of_the_cluster_is_never_denied() {
+    void anAdministratorOfTheClusterIsNeverDenied() {
         for (var method : methods().toList()) {
             assertThat(respond(method, ADMIN)).as(name(method)).doesNotContain("DENIED", "UNAUTHENTICATED");
         }
     }
 
     @Test
-    void a_reader_of_all_tables_may_describe_the_table_with_the_hashes_but_not_read_it() {
+    void aReaderOfAllTablesMayDescribeTheTableWithTheHashesButNotReadIt() {
         for (var method : methods()
                 .filter(one -> FOR_READERS_OF_THE_TABLE.contains(name(one)))
                 .toList()) {
@@ -312,7 +312,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void reflection_needs_a_token() {
+    void reflectionNeedsAToken() {
         assertThat(respond("grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", new byte[0], null))
                 .isEqualTo("UNAUTHENTICATED NO_TOKEN");
         assertThat(respond("grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", new byte[0], READER))
@@ -320,7 +320,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void idle_sessions_and_streams_end_when_their_token_is_revoked() throws Exception {
+    void idleSessionsAndStreamsEndWhenTheirTokenIsRevoked() throws Exception {
         String passing = Tokens.create();
         var mine = new TokenAuthorizer(tokens(line("passing", passing, "admin")));
         try (var server = new OpenServer(
@@ -343,7 +343,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void a_change_of_a_token_applies_to_the_next_call_of_a_session_and_the_next_response_of_a_stream()
+    void aTokenChangeAppliesToOpenSessionsAndStreams()
             throws Exception {
         String passing = Tokens.create();
         var mine = new TokenAuthorizer(tokens(line("passing", passing, "admin")));
@@ -372,7 +372,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void admin_commands_and_rejections_are_audited_and_tokens_keys_and_values_are_never_logged() {
+    void adminCommandsAndRejectionsAreAuditedWithoutTokensKeysOrValues() {
         respond(method("Admin/DropTable"), OWNER);
         respond(method("Kv/Set"), READER);
         respond(method("Kv/Set"), WRITER);

@@ -50,7 +50,7 @@ class GrpcFuzzTest {
     }
 
     @Property(tries = 2_000, shrinking = ShrinkingMode.OFF)
-    void any_message_gets_a_response_and_a_rejected_one_changes_nothing(
+    void anyMessageGetsAResponseAndARejectedOneChangesNothing(
             @ForAll("methods") MethodDescriptor method, @ForAll long seed) {
         expectResponse(
                 method,
@@ -58,7 +58,7 @@ class GrpcFuzzTest {
     }
 
     @Property(tries = 2_000, shrinking = ShrinkingMode.OFF)
-    void any_mutation_of_a_message_gets_a_response_and_a_rejected_one_changes_nothing(
+    void anyMutationOfAMessageGetsAResponseAndARejectedOneChangesNothing(
             @ForAll("methods") MethodDescriptor method, @ForAll long seed) {
         var random = new Random(seed);
         byte[] bytes = RandomMessages.of(method.getInputType(), random).toByteArray();

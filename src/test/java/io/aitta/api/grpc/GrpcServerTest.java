@@ -33,7 +33,7 @@ class GrpcServerTest {
     }
 
     @Test
-    void a_port_in_use_is_reported_clearly() throws Exception {
+    void aPortInUseIsReportedClearly() throws Exception {
         try (var taken = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             int port = taken.getLocalPort();
             assertThat(failure("127.0.0.1", port))
@@ -43,7 +43,7 @@ class GrpcServerTest {
     }
 
     @Test
-    void an_address_of_another_machine_is_reported_clearly() {
+    void anAddressOfAnotherMachineIsReportedClearly() {
         assertThat(failure("192.0.2.1", 0)).hasMessageContainingAll("cannot listen on 192.0.2.1:0", "--host");
         assertThat(failure("no-such-host.invalid", 0)).hasMessageContainingAll("no-such-host.invalid", "--host");
     }

@@ -185,7 +185,7 @@ abstract class Http2AttacksContract {
     }
 
     @Test
-    void thereIsNoUpgradeFromHttp1() throws IOException {
+    void anUpgradeFromHttp1IsNotSupported() throws IOException {
         try (var client = new RawHttp2(socket(open.server.address().getPort(), "http/1.1"))) {
             client.send(ascii("GET / HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade, HTTP2-Settings\r\n"
                     + "Upgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n\r\n"));

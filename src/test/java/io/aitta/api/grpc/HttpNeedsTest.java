@@ -27,7 +27,7 @@ class HttpNeedsTest {
     private Path dir;
 
     @Test
-    void every_route_needs_by_HTTP_what_its_method_needs_by_gRPC() throws Exception {
+    void everyHttpRouteNeedsTheSamePermissionAsItsGrpcMethod() throws Exception {
         String token = Tokens.create();
         var file = Files.write(
                 dir.resolve("tokens"), List.of(TokenFile.line("reader", token, TokenFile.grants("read-only"))));

@@ -62,7 +62,7 @@ class PipelineTest {
     }
 
     @Test
-    void each_call_gets_a_response_with_its_id() {
+    void eachCallGetsAResponseWithItsId() {
         var session = new Session();
         session.send(set(7, "a"), set(8, "b"));
         assertThat(session.responses(2)).extracting(PipelineResult::getId).containsExactlyInAnyOrder(7L, 8L);
@@ -73,7 +73,7 @@ class PipelineTest {
     }
 
     @Test
-    void a_single_call_does_not_wait_for_others() {
+    void aSingleCallDoesNotWaitForOthers() {
         var session = new Session();
         holdWrites();
         session.send(set(1, "slow"));
@@ -83,7 +83,7 @@ class PipelineTest {
     }
 
     @Test
-    void responses_that_are_ready_together_are_sent_together() {
+    void responsesThatAreReadyTogetherAreSentTogether() {
         var session = new Session();
         session.send(get(1, "a"), get(2, "b"), get(3, "c"), get(4, "d"));
         session.responses(4);
@@ -91,7 +91,7 @@ class PipelineTest {
     }
 
     @Test
-    void writes_of_a_key_keep_their_order() {
+    void writesOfAKeyKeepTheirOrder() {
         var session = new Session();
         for (int i = 0; i < 20; i++) {
             session.send(set(2 * i + 1, "{k}", "first " + i), set(2 * i + 2, "{k}", "second " + i));
@@ -106,7 +106,7 @@ class PipelineTest {
     }
 
     @Test
-    void an_error_concerns_its_call_alone() {
+    void anErrorAffectsOnlyItsOwnCall() {
         var session = new Session();
         session.send(
                 set(1, "a"),
@@ -122,7 +122,7 @@ class PipelineTest {
     }
 
     @Test
-    void an_error_is_the_same_as_for_a_unary_call() {
+    void anErrorIsTheSameAsForAUnaryCall() {
         open.partitions.onWrite = (partition, operation) ->
                 CompletableFuture.completedFuture(new WriteReply.Unknown("the node was lost"));
         var session = new Session();
@@ -135,7 +135,7 @@ class PipelineTest {
     }
 
     @Test
-    void a_call_with_a_missing_or_duplicate_id_or_no_request_is_rejected_and_the_others_are_not() {
+    void aCallWithABadIdOrNoRequestIsRejectedWithoutAffectingOtherCalls() {
         holdWrites();
         var session = new Session();
         session.send(set(5, "a"));
@@ -154,7 +154,7 @@ class PipelineTest {
     }
 
     @Test
-    void a_call_has_a_deadline_of_its_own() {
+    void aCallHasADeadlineOfItsOwn() {
         var session = new Session();
         long before = System.nanoTime();
         session.send(
@@ -171,7 +171,7 @@ class PipelineTest {
     }
 
     @Test
-    void a_session_at_its_call_limit_is_not_read_from_until_a_call_completes() {
+    void aSessionAtItsCallLimitIsNotReadFromUntilACallCompletes() {
         holdWrites();
         var session = new Session();
         for (int i = 1; i <= 3; i++) {
@@ -187,7 +187,7 @@ class PipelineTest {
     }
 
     @Test
-    void a_client_that_does_not_read_its_responses_is_not_read_from() {
+    void aClientThatDoesNotReadItsResponsesIsNotReadFrom() {
         var large = GetOutcome.newBuilder();
         large.getValueBuilder()
                 .setValue(ByteString.copyFrom(new byte[200 << 10]))
@@ -208,7 +208,7 @@ class PipelineTest {
     }
 
     @Test
-    void calls_above_the_in_flight_limit_are_rejected_one_by_one() throws Exception {
+    void callsAboveTheInFlightLimitAreRejectedOneByOne() throws Exception {
         try (var small = new OpenServer(
                 OpenServer.GRPC, new LimitSettings(1024, 524_288, 100, 1 << 20, 2, 64 << 20, 2, 2, 10))) {
             var write = new CompletableFuture<WriteReply>();
@@ -228,7 +228,7 @@ class PipelineTest {
     }
 
     @Test
-    void sessions_above_the_limit_are_rejected_until_one_closes() {
+    void sessionsAboveTheLimitAreRejectedUntilOneCloses() {
         var first = new Session();
         var second = new Session();
         first.send(get(1, "a"));
@@ -248,7 +248,7 @@ class PipelineTest {
     }
 
     @Test
-    void a_client_that_half_closes_gets_its_responses_and_status_OK() {
+    void aClientThatHalfClosesGetsItsResponsesAndStatusOk() {
         holdWrites();
         var session = new Session();
         session.send(set(1, "a"));
@@ -260,7 +260,7 @@ class PipelineTest {
     }
 
     @Test
-    void calls_of_a_disconnected_client_complete_and_release_their_permits() throws Exception {
+    void callsOfADisconnectedClientCompleteAndReleaseTheirPermits() throws Exception {
         try (var small = new OpenServer(
                 OpenServer.GRPC, new LimitSettings(1024, 524_288, 100, 1 << 20, 2, 64 << 20, 2, 2, 10))) {
             var writes = new ConcurrentLinkedQueue<CompletableFuture<WriteReply>>();
@@ -284,7 +284,7 @@ class PipelineTest {
     }
 
     @Test
-    void a_stopping_node_completes_started_calls_rejects_the_rest_and_closes_the_session() {
+    void aStoppingNodeCompletesStartedCallsAndRejectsTheRest() {
         holdWrites();
         var session = new Session();
         session.send(set(1, "a"));
@@ -300,7 +300,7 @@ class PipelineTest {
     }
 
     @Test
-    void garbage_closes_its_session_and_no_other() {
+    void garbageClosesItsSessionAndNoOther() {
         var random = new Random(11);
         var other = new Session();
         other.send(get(1, "a"));
@@ -334,7 +334,7 @@ class PipelineTest {
     }
 
     @Test
-    void a_message_of_very_many_calls_is_executed_incrementally() {
+    void aMessageOfVeryManyCallsIsExecutedIncrementally() {
         var session = new Session();
         int calls = 20_000;
         session.send(
@@ -343,7 +343,7 @@ class PipelineTest {
     }
 
     @Test
-    void every_kind_of_request_is_known() {
+    void everyKindOfRequestIsRecognized() {
         var session = new Session();
         long id = 0;
         for (var kind : PipelineCall.getDescriptor().getOneofs().get(0).getFields()) {
@@ -356,7 +356,7 @@ class PipelineTest {
     }
 
     @Test
-    void calls_with_many_keys_are_supported() {
+    void callsWithManyKeysAreSupported() {
         var session = new Session();
         session.send(call(1).setMultiSet(MultiSetRequest.newBuilder()
                         .setTable("default")

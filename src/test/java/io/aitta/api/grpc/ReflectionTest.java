@@ -38,7 +38,7 @@ class ReflectionTest {
     }
 
     @Test
-    void a_generic_client_can_list_the_services_and_read_their_files() throws Exception {
+    void aGenericClientCanListTheServicesAndReadTheirFiles() throws Exception {
         var client = new Client();
         client.ask(DynamicMessage.newBuilder(REQUEST)
                 .setField(REQUEST.findFieldByName("list_services"), "*")
@@ -58,7 +58,7 @@ class ReflectionTest {
 
     /** Like grpcurl, which knows no types but those that reflection gives it. */
     @Test
-    void every_error_detail_can_be_decoded() throws Exception {
+    void everyErrorDetailCanBeDecoded() throws Exception {
         var status =
                 ApiException.inField(ErrorReason.OVERLOADED, "key", "try again").toStatus();
         var decoded = new ArrayList<String>();
@@ -98,7 +98,7 @@ class ReflectionTest {
     }
 
     @Test
-    void a_stream_that_sends_too_much_is_reset() {
+    void aStreamThatSendsTooMuchIsReset() {
         var client = new Client();
         client.ask(new byte[10 << 20]);
         Eventually.holds(() -> assertThat(client.ended).isNotNull());

@@ -70,14 +70,14 @@ class ServerLimitsTest {
     }
 
     @Test
-    void a_silent_connection_is_closed() throws Exception {
+    void aSilentConnectionIsClosed() throws Exception {
         try (var silent = connected()) {
             drain(silent.getInputStream());
         }
     }
 
     @Test
-    void a_connection_that_stalls_in_its_preface_is_closed() throws Exception {
+    void aConnectionThatStallsInItsPrefaceIsClosed() throws Exception {
         try (var half = connected()) {
             half.getOutputStream().write(PREFACE, 0, 10);
             drain(half.getInputStream());
@@ -85,7 +85,7 @@ class ServerLimitsTest {
     }
 
     @Test
-    void a_connection_that_sends_no_request_after_its_preface_is_closed() throws Exception {
+    void aConnectionThatSendsNoRequestAfterItsPrefaceIsClosed() throws Exception {
         try (var idle = connected()) {
             idle.getOutputStream().write(PREFACE);
             idle.getOutputStream().write(new byte[] {0, 0, 0, 4, 0, 0, 0, 0, 0});
@@ -94,7 +94,7 @@ class ServerLimitsTest {
     }
 
     @Test
-    void headers_that_never_end_are_not_waited_for() throws Exception {
+    void incompleteHeadersAreNotWaitedForIndefinitely() throws Exception {
         try (var endless = connected()) {
             var out = endless.getOutputStream();
             out.write(PREFACE);
@@ -106,7 +106,7 @@ class ServerLimitsTest {
     }
 
     @Test
-    void requests_above_a_tables_quota_are_rejected_with_a_retry_delay_and_other_tables_are_unaffected()
+    void requestsAboveATablesQuotaAreRejectedWithARetryDelay()
             throws Exception {
         withQuotas.topology.publish(FakeTopology.of(4, "default", 16));
         var kv = KvGrpc.newBlockingStub(withQuotas.channel);
@@ -134,7 +134,7 @@ class ServerLimitsTest {
     }
 
     @Test
-    void the_calls_of_a_session_count_like_others() throws Exception {
+    void theCallsOfASessionCountAgainstTheQuota() throws Exception {
         var responses = new LinkedBlockingQueue<PipelineResponse>();
         StreamObserver<PipelineRequest> session = KvGrpc.newStub(withQuotas.channel)
                 .pipeline(new StreamObserver<>() {

@@ -83,7 +83,7 @@ class StreamingFuzzTest {
     // ---- one request, a stream of responses
 
     @Property(tries = 400, shrinking = ShrinkingMode.OFF)
-    void any_request_for_a_stream_is_served_or_rejected(
+    void anyRequestForAStreamIsServedOrRejected(
             @ForAll("streaming") MethodDescriptor method, @ForAll long seed, @ForAll boolean corrupt) {
         var random = new Random(seed);
         byte[] request = RandomMessages.of(method.getInputType(), random).toByteArray();
@@ -137,7 +137,7 @@ class StreamingFuzzTest {
     // ---- streaming sessions
 
     @Property(tries = 500, shrinking = ShrinkingMode.OFF)
-    void any_call_of_a_session_gets_a_response_with_its_id_and_a_rejected_one_changes_nothing(@ForAll long seed)
+    void anyCallOfASessionGetsAResponseWithItsId(@ForAll long seed)
             throws InvalidProtocolBufferException {
         var call = call(new Random(seed), 7);
         // A larger message closes the whole session, with a reason.
@@ -178,7 +178,7 @@ class StreamingFuzzTest {
     }
 
     @Property(tries = 400, shrinking = ShrinkingMode.OFF)
-    void messages_of_a_session_get_a_response_per_call_or_close_it_if_malformed(@ForAll long seed)
+    void aSessionMessageGetsOneResponsePerCallOrClosesTheSessionIfMalformed(@ForAll long seed)
             throws InvalidProtocolBufferException {
         var random = new Random(seed);
         var session = new Client("aitta.v1.Kv/Pipeline");
@@ -242,7 +242,7 @@ class StreamingFuzzTest {
     // ---- frames
 
     @Property(tries = 500, shrinking = ShrinkingMode.OFF)
-    void frames_split_anywhere_give_the_messages_and_corrupt_ones_give_only_what_the_stream_contains(
+    void framesAreDecodedCorrectlyWhereverTheyAreSplit(
             @ForAll long seed, @ForAll boolean corrupt) throws Exception {
         var random = new Random(seed);
         var messages = new ArrayList<byte[]>();

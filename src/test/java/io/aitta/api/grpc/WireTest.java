@@ -80,7 +80,7 @@ class WireTest {
     }
 
     @Test
-    void garbage_is_the_clients_mistake_and_leaves_no_stack_trace() {
+    void garbageIsAClientErrorAndLogsNoStackTrace() {
         var random = new Random(7);
         for (String method : List.of("aitta.v1.Kv/Set", "aitta.v1.Kv/MultiGet", "aitta.v1.Admin/CreateTable")) {
             for (int size : new int[] {1, 7, 300, 40_000}) {
@@ -95,13 +95,13 @@ class WireTest {
     }
 
     @Test
-    void a_name_that_is_not_utf8_is_garbage() {
+    void aNameThatIsNotUtf8IsRejectedAsMalformed() {
         byte[] request = {0x12, 0x02, (byte) 0xC3, 0x28};
         rejected(() -> raw(open.channel, "aitta.v1.Kv/Get", request)).with(Code.INVALID_ARGUMENT, "MALFORMED_REQUEST");
     }
 
     @Test
-    void an_oversize_message_is_rejected_and_the_connection_lives_on() {
+    void anOversizeMessageIsRejectedAndTheConnectionStaysOpen() {
         for (int size : new int[] {(2 << 20) + 1, 20 << 20}) {
             rejected(() -> raw(open.channel, "aitta.v1.Kv/Set", new byte[size]))
                     .with(Code.RESOURCE_EXHAUSTED, "MESSAGE_TOO_LARGE")
@@ -112,7 +112,7 @@ class WireTest {
     }
 
     @Test
-    void a_compressed_message_is_rejected() {
+    void aCompressedMessageIsRejected() {
         rejected(() -> kv.withCompression("gzip").get(get()))
                 .with(Code.UNIMPLEMENTED, "COMPRESSION_UNSUPPORTED")
                 .saying("gzip");
@@ -120,7 +120,7 @@ class WireTest {
     }
 
     @Test
-    void an_unknown_method_or_service_is_unimplemented() {
+    void anUnknownMethodOrServiceIsUnimplemented() {
         rejected(() -> raw(open.channel, "aitta.v1.Kv/Nope", new byte[0])).with(Code.UNIMPLEMENTED, "METHOD_UNKNOWN");
         rejected(() -> raw(open.channel, "some.Other/Get", new byte[100_000]))
                 .with(Code.UNIMPLEMENTED, "METHOD_UNKNOWN")
@@ -128,7 +128,7 @@ class WireTest {
     }
 
     @Test
-    void every_method_of_every_service_is_routed_and_rejects_garbage() {
+    void everyMethodOfEveryServiceIsRoutedAndRejectsGarbage() {
         for (var file : List.of(
                 KvProto.getDescriptor(),
                 AdminProto.getDescriptor(),
@@ -145,7 +145,7 @@ class WireTest {
     }
 
     @Test
-    void a_browser_is_told_what_this_port_is() throws Exception {
+    void aBrowserIsToldThatThisIsTheGrpcPort() throws Exception {
         var response = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
                 .build()
@@ -160,20 +160,20 @@ class WireTest {
 
     @ParameterizedTest
     @CsvSource({"1H,3600000000000", "2M,120000000000", "3S,3000000000", "4m,4000000", "5u,5000", "99999999n,99999999"})
-    void a_deadline_is_read_in_all_units(String header, long nanos) {
+    void aDeadlineIsReadInAllUnits(String header, long nanos) {
         assertThat(Call.nanos(header)).isEqualTo(nanos);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "S", "5", "5s", "-5S", "1.5S", "123456789S", "5 S", "\u0663S", "xS"})
-    void a_malformed_deadline_is_rejected(String header) {
+    void aMalformedDeadlineIsRejected(String header) {
         var problem =
                 org.assertj.core.api.Assertions.catchThrowableOfType(ApiException.class, () -> Call.nanos(header));
         assertThat(problem.reason()).isEqualTo(ErrorReason.BAD_DEADLINE);
     }
 
     @Test
-    void a_malformed_deadline_is_rejected_over_the_wire() {
+    void aMalformedDeadlineIsRejectedOverTheWire() {
         // The call has no deadline: with one, grpc-java would replace this header with its own.
         rejected(() -> kvWithTimeoutHeader("soon").get(get()))
                 .with(Code.INVALID_ARGUMENT, "BAD_DEADLINE")
@@ -181,13 +181,13 @@ class WireTest {
     }
 
     @Test
-    void work_whose_deadline_has_passed_is_not_started() {
+    void workWhoseDeadlineHasPassedIsNotStarted() {
         rejected(() -> kvWithTimeoutHeader("0n").set(set())).with(Code.DEADLINE_EXCEEDED, "DEADLINE_EXCEEDED");
         assertThat(open.partitions.writes).isEmpty();
     }
 
     @Test
-    void deadlines_have_a_default_and_a_cap() {
+    void deadlinesHaveADefaultAndACap() {
         isGiven(5, () -> kv.set(set()));
         isGiven(30, () -> kv.withDeadlineAfter(1, TimeUnit.HOURS).set(set()));
         isGiven(10, () -> kv.withDeadlineAfter(10, TimeUnit.SECONDS).set(set()));
@@ -206,7 +206,7 @@ class WireTest {
     }
 
     @Test
-    void requests_above_the_limit_are_rejected_until_capacity_is_free() {
+    void requestsAboveTheLimitAreRejectedUntilCapacityIsFree() {
         var gate = new CompletableFuture<Void>();
         open.partitions.onWrite =
                 (partition, operation) -> gate.thenApply(open_ -> open.partitions.apply(partition, operation));
@@ -225,7 +225,7 @@ class WireTest {
     }
 
     @Test
-    void health_checks_need_no_token_and_so_occupy_none_of_the_limits() throws IOException {
+    void healthChecksNeedNoTokenAndSoOccupyNoneOfTheLimits() throws IOException {
         try (var anonymous = rawClient()) {
             anonymous.start(
                     frame(HEADERS, END_HEADERS, 1, RawHttp2.HEALTH_CHECK),
@@ -239,7 +239,7 @@ class WireTest {
     }
 
     @Test
-    void a_large_consumer_is_rejected_while_memory_is_short_and_keeps_its_connection() {
+    void aLargeConsumerIsRejectedWhileMemoryIsShortAndKeepsItsConnection() {
         var gate = new CompletableFuture<Void>();
         open.partitions.onWrite =
                 (partition, operation) -> gate.thenApply(open_ -> open.partitions.apply(partition, operation));
@@ -268,7 +268,7 @@ class WireTest {
     }
 
     @Test
-    void a_client_that_ignores_flow_control_is_disconnected() throws IOException {
+    void aClientThatIgnoresFlowControlIsDisconnected() throws IOException {
         open.partitions.onWrite = (partition, operation) -> new CompletableFuture<>();
         var calls = PipelineRequest.newBuilder();
         for (int id = 1; id <= OpenServer.LIMITS.pipelineCalls() + 1; id++) {
@@ -288,7 +288,7 @@ class WireTest {
     }
 
     @Test
-    void clients_that_cancel_leave_no_trace() {
+    void clientsThatCancelLeaveNoTrace() {
         var gate = new CompletableFuture<Void>();
         open.partitions.onWrite =
                 (partition, operation) -> gate.thenApply(open_ -> open.partitions.apply(partition, operation));
@@ -305,7 +305,7 @@ class WireTest {
     }
 
     @Test
-    void an_unexpected_exception_is_internal_and_hides_its_message() {
+    void anUnexpectedExceptionIsInternalAndHidesItsMessage() {
         open.partitions.onWrite = (partition, operation) -> {
             throw new IllegalStateException("secret");
         };
@@ -316,7 +316,7 @@ class WireTest {
     }
 
     @Test
-    void a_closing_port_lets_requests_finish_and_rejects_new_ones() throws Exception {
+    void aClosingPortLetsRequestsFinishAndRejectsNewOnes() throws Exception {
         var gate = new CompletableFuture<Void>();
         open.partitions.onWrite = (partition, operation) ->
                 gate.<WriteReply>thenApply(open_ -> open.partitions.apply(partition, operation));

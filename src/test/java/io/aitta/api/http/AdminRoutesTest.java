@@ -47,7 +47,7 @@ class AdminRoutesTest {
     }
 
     @Test
-    void every_method_has_a_route() {
+    void everyMethodHasARoute() {
         assertThat(routes)
                 .extracting(ApiRoute::name)
                 .doesNotHaveDuplicates()
@@ -55,7 +55,7 @@ class AdminRoutesTest {
     }
 
     @Test
-    void every_mutation_is_a_POST_that_needs_permission() {
+    void everyMutationIsAPostThatNeedsPermission() {
         for (ApiRoute route : routes) {
             boolean isRequest = route.name().matches("(Get|List|Describe|Diff|Check)[A-Z].*");
             assertThat(route.method())
@@ -71,7 +71,7 @@ class AdminRoutesTest {
     }
 
     @Test
-    void every_field_of_a_request_can_be_set_over_HTTP() {
+    void everyFieldOfARequestCanBeSetOverHttp() {
         for (ApiRoute route : routes) {
             var fields = route.request().getFields();
             setOverHttp(route, fields);

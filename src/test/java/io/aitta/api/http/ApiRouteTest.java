@@ -14,7 +14,7 @@ class ApiRouteTest {
     private final List<ApiRoute> routes = ApiRoute.all((method, request, call) -> null);
 
     @Test
-    void every_method_of_the_Admin_service_is_there_but_those_that_stream() {
+    void everyNonStreamingAdminMethodHasARoute() {
         assertThat(routes)
                 .extracting(ApiRoute::name)
                 .doesNotHaveDuplicates()
@@ -25,7 +25,7 @@ class ApiRouteTest {
     }
 
     @Test
-    void no_two_routes_are_the_same() {
+    void noTwoRoutesAreTheSame() {
         assertThat(routes)
                 .extracting(route -> route.method() + " " + route.path().replaceAll("\\{[a-z_]+}", "{}"))
                 .doesNotHaveDuplicates();
@@ -33,7 +33,7 @@ class ApiRouteTest {
 
     /** HttpNeedsTest compares the HTTP and gRPC permissions of the Admin service's methods. */
     @Test
-    void the_other_routes_are_listed_here_with_the_permission_they_need() {
+    void theOtherRoutesNeedTheExpectedPermissions() {
         var admin = AdminProto.getDescriptor().findServiceByName("Admin");
         assertThat(routes)
                 .filteredOn(route -> admin.findMethodByName(route.name()) == null)
@@ -51,7 +51,7 @@ class ApiRouteTest {
     }
 
     @Test
-    void settings_are_returned_by_section() throws Exception {
+    void settingsAreReturnedBySection() throws Exception {
         var report = new SettingsReport(
                 ConfigFactory.parseString("aitta.limits { key-bytes = 7, value-bytes = 8 }, aitta.node.id = n1"));
         var response = report.getConfig(

@@ -80,7 +80,7 @@ class ApiServerTest {
     }
 
     @Test
-    void responses_have_all_fields_under_their_proto_names() {
+    void responsesHaveAllFieldsUnderTheirProtoNames() {
         var reply = server.get("/aitta/v1/partitions?table=caf%C3%A9%20%26%20co&live=true");
         assertThat(reply.statusCode()).isEqualTo(200);
         assertThat(reply.headers().firstValue("Content-Type")).contains("application/json");
@@ -95,7 +95,7 @@ class ApiServerTest {
     }
 
     @Test
-    void a_path_variable_may_be_any_text() {
+    void aPathVariableMayBeAnyText() {
         assertThat(json(server.post("/aitta/v1/nodes/a%2Fb%25c/drain", "{}"))
                         .at("/epoch")
                         .textValue())
@@ -120,7 +120,7 @@ class ApiServerTest {
                 "/partitions?timeout_millis=99999 | timeout_millis | given once, as 1 to 60000 milliseconds",
                 "/partitions?timeout_millis=1&timeout_millis=2 | timeout_millis | given once",
             })
-    void an_invalid_query_gets_an_error_that_names_the_field(String path, String field, String message) {
+    void anInvalidQueryGetsAnErrorThatNamesTheField(String path, String field, String message) {
         rejected(server.get("/aitta/v1" + path), 400, "INVALID_ARGUMENT", field, message);
     }
 
@@ -143,7 +143,7 @@ class ApiServerTest {
                 "/tables | {} {} | '' | not valid JSON for this request",
                 "/tables | [1] | '' | it must be an object",
             })
-    void an_invalid_admin_command_gets_an_error_that_names_the_field(
+    void anInvalidAdminCommandGetsAnErrorThatNamesTheField(
             String path, String body, String field, String message) {
         rejected(
                 server.post("/aitta/v1" + path, body.replace('\'', '"')),
@@ -154,7 +154,7 @@ class ApiServerTest {
     }
 
     @Test
-    void an_unknown_path_or_method_gets_an_error_with_the_valid_ones() {
+    void anUnknownPathOrMethodGetsAnErrorWithTheValidOnes() {
         rejected(server.get("/aitta/v1/node"), 404, "NOT_FOUND", "", "/aitta/v1/openapi.json describes all");
         rejected(server.get("/aitta/v1"), 404, "NOT_FOUND", "", "nothing at this path");
         rejected(server.get("/aitta/v1/nodes/n1/drain"), 405, "UNIMPLEMENTED", "", "accepts POST, not GET");
@@ -162,7 +162,7 @@ class ApiServerTest {
     }
 
     @Test
-    void a_body_must_be_JSON_and_within_the_size_limit() {
+    void aBodyMustBeJsonAndWithinTheSizeLimit() {
         var form = server.request("/aitta/v1/tables")
                 .header("Content-Type", "application/x-www-form-urlencoded")
                 .POST(HttpRequest.BodyPublishers.ofString("name=t"));
@@ -176,7 +176,7 @@ class ApiServerTest {
     }
 
     @Test
-    void a_service_error_keeps_its_message_and_an_internal_one_hides_it() {
+    void aServiceErrorKeepsItsMessageAndAnInternalOneHidesIt() {
         var busy = server.post("/aitta/v1/nodes/busy/drain", "{}");
         rejected(busy, 429, "RESOURCE_EXHAUSTED", "", "not now");
         assertThat(json(busy).at("/reason").textValue()).isEqualTo("OVERLOADED");
@@ -186,7 +186,7 @@ class ApiServerTest {
     }
 
     @Test
-    void the_caller_sets_the_timeout() {
+    void theCallerSetsTheTimeout() {
         server.get("/aitta/v1/partitions");
         assertThat(remainingMillis).isBetween(3_000L, 5_000L);
         server.get("/aitta/v1/partitions?timeout_millis=30000");
@@ -194,7 +194,7 @@ class ApiServerTest {
     }
 
     @Test
-    void the_guard_gets_the_action_and_the_table() {
+    void theGuardGetsTheActionAndTheTable() {
         server.get("/aitta/v1/partitions?table=orders");
         assertThat(wanted)
                 .isEqualTo(new HttpGuard.Wanted(
@@ -205,7 +205,7 @@ class ApiServerTest {
     }
 
     @Test
-    void admin_commands_from_pages_of_other_sites_are_rejected() {
+    void adminCommandsFromPagesOfOtherSitesAreRejected() {
         var drain = server.request("/aitta/v1/nodes/n1/drain").POST(HttpRequest.BodyPublishers.noBody());
         rejected(
                 server.send(drain.copy().header("Origin", "http://evil.example")),

@@ -67,7 +67,7 @@ class DashboardRoutesTest {
     }
 
     @Test
-    void theBrowserMayRunAndLoadOnlyWhatComesFromHere() throws Exception {
+    void theBrowserMayRunAndLoadOnlyResourcesOfTheSameOrigin() throws Exception {
         var policy = get("/").headers().firstValue("content-security-policy").orElseThrow();
         assertThat(policy.split("; "))
                 .contains(
@@ -116,7 +116,7 @@ class DashboardRoutesTest {
                 "/dashboard//app.js",
                 "/reference.conf"
             })
-    void noOtherPathLeadsAnywhere(String path) throws Exception {
+    void allOtherPathsReturn404(String path) throws Exception {
         assertThat(get(path).statusCode()).isEqualTo(404);
     }
 
@@ -141,7 +141,7 @@ class DashboardRoutesTest {
 
     /** The Content-Security-Policy forbids this too, but only a browser would report it. This test finds it earlier. */
     @Test
-    void noPartLoadsFromElsewhereOrMakesMarkupOfData() throws IOException {
+    void noFileLoadsExternalResourcesOrRendersDataAsMarkup() throws IOException {
         for (var name : DashboardRoutes.FILES) {
             var source = Files.readString(sources().resolve(name)).replace("http://www.w3.org/2000/svg", "");
             assertThat(source)

@@ -37,7 +37,7 @@ class ElementsOverHttpTest {
     }
 
     @Test
-    void pages_lead_through_all_elements_once_and_in_order() throws Exception {
+    void pagingReturnsAllElementsOnceAndInOrder() throws Exception {
         run("HSET hash " + String.join(" ", each(i -> "f%03d v%d".formatted(i, i))));
         run("RPUSH list " + String.join(" ", each(i -> "v" + i)));
         run("SADD set " + String.join(" ", each(i -> "m%03d".formatted(i))));
@@ -50,7 +50,7 @@ class ElementsOverHttpTest {
     }
 
     @Test
-    void a_stream_shows_its_entries_and_not_its_groups() throws Exception {
+    void aStreamShowsItsEntriesAndNotItsGroups() throws Exception {
         List.of(
                         "XADD stream 1-1 a 1",
                         "XADD stream 2-1 a 2 b 3",
@@ -68,7 +68,7 @@ class ElementsOverHttpTest {
 
     /** Their names would not fit into a URL as cursors. */
     @Test
-    void huge_elements_are_shortened_and_come_in_smaller_pages() throws Exception {
+    void hugeElementsAreShortenedAndComeInSmallerPages() throws Exception {
         String padding = "x".repeat(200_000);
         for (String name : List.of("a" + padding, "b" + padding, "c" + padding)) {
             List.of("HSET huge-hash " + name + " v", "SADD huge-set " + name, "ZADD huge-zset 1 " + name)
@@ -85,7 +85,7 @@ class ElementsOverHttpTest {
     }
 
     @Test
-    void bytes_are_escaped_and_a_field_has_its_expiry_time() throws Exception {
+    void bytesAreEscapedAndAFieldHasItsExpiryTime() throws Exception {
         var binary = ByteString.copyFrom(new byte[] {(byte) 0xff, 0});
         table.execute(List.of(ByteString.copyFromUtf8("SADD"), binary, binary)).await();
         run("HSET expiring f v");
@@ -97,7 +97,7 @@ class ElementsOverHttpTest {
     }
 
     @Test
-    void what_is_wrong_is_named() throws Exception {
+    void anInvalidRequestIsRejectedWithItsReason() throws Exception {
         List.of("SET text v", "RPUSH two a b", "SADD other a").forEach(ElementsOverHttpTest::run);
 
         get("key=missing").assertError(404, "KEY_NOT_FOUND");

@@ -106,7 +106,7 @@ class HostileHttpClientsTest {
     }
 
     @Test
-    void aClientThatHasClosedItsHalfGetsItsResponse() throws Exception {
+    void aClientThatHalfClosesGetsItsResponse() throws Exception {
         var socket = send(PROBE + "\r\n");
         socket.shutdownOutput();
         assertThat(new String(socket.getInputStream().readAllBytes(), ISO_8859_1))

@@ -62,7 +62,7 @@ class HttpAuditTest {
     }
 
     @Test
-    void without_tokens_an_admin_command_is_logged_as_anyones_with_its_body() throws Exception {
+    void withoutTokensAnAdminCommandIsLoggedAsAnonymousWithItsBody() throws Exception {
         try (var server = new OpenHttpServer(routes())) {
             assertThat(server.post(MIGRATE, MIGRATION).statusCode()).isEqualTo(200);
             assertThat(onlyLine())
@@ -72,7 +72,7 @@ class HttpAuditTest {
     }
 
     @Test
-    void every_admin_command_logs_one_line_and_queries_log_none() throws Exception {
+    void everyAdminCommandLogsOneLineAndQueriesLogNone() throws Exception {
         try (var server = new OpenHttpServer(routes())) {
             for (ApiRoute route : routes()) {
                 logged.list.clear();
@@ -89,7 +89,7 @@ class HttpAuditTest {
     }
 
     @Test
-    void a_failed_admin_command_logs_its_reason_and_an_unreadable_one_its_path() throws Exception {
+    void aFailedAdminCommandLogsItsReasonAndAnUnreadableOneItsPath() throws Exception {
         try (var server = new OpenHttpServer(routes())) {
             server.post("/aitta/v1/nodes/n9/drain", "{\"replacement\":\"missing\"}");
             assertThat(onlyLine()).contains("outcome=NODE_NOT_FOUND detail=\"node: 'n9' replacement: 'missing'\"");
@@ -105,7 +105,7 @@ class HttpAuditTest {
     }
 
     @Test
-    void with_tokens_the_line_has_the_holders_name_and_never_a_token(@TempDir Path dir) throws Exception {
+    void withTokensTheLineHasTheHoldersNameAndNeverAToken(@TempDir Path dir) throws Exception {
         var file = Files.write(
                 dir.resolve("tokens"),
                 List.of(
@@ -129,7 +129,7 @@ class HttpAuditTest {
     }
 
     @Test
-    void requests_rejected_for_their_origin_are_logged_too() throws Exception {
+    void requestsRejectedForTheirOriginAreLoggedToo() throws Exception {
         try (var server = new OpenHttpServer(routes())) {
             server.send(server.request(MIGRATE)
                     .header("Origin", "http://evil.example")
@@ -155,7 +155,7 @@ class HttpAuditTest {
 
     /** Rejected clients must not be able to fill the disk with log lines. */
     @Test
-    void rejections_are_bounded() throws Exception {
+    void rejectionsAreBounded() throws Exception {
         try (var server = new OpenHttpServer(
                 (request, wanted) -> HttpGuard.Verdict.rejected(
                         HttpGuard.UNKNOWN_CALLER, ApiException.of(ErrorReason.NO_TOKEN, "a token is wanted")),

@@ -38,7 +38,7 @@ class HttpServerTest {
     }
 
     @Test
-    void a_node_reports_startup_and_readiness_with_a_reason_if_they_fail() {
+    void aNodeReportsStartupAndReadinessWithAReasonIfTheyFail() {
         server.health.startedUnless(() -> Optional.of("the binlogs are being replayed"));
         server.health.readyUnless(() -> Optional.of("the node has not joined the cluster"));
         assertThat(server.get("/startup").statusCode()).isEqualTo(500);
@@ -54,7 +54,7 @@ class HttpServerTest {
     }
 
     @Test
-    void health_checks_respond_while_all_other_threads_hang() {
+    void healthChecksRespondWhileAllOtherThreadsHang() {
         var hanging = new CountDownLatch(1);
         try {
             for (int i = 0; i < 200; i++) {
@@ -76,7 +76,7 @@ class HttpServerTest {
     }
 
     @Test
-    void a_node_is_alive_until_it_says_otherwise() {
+    void aNodeIsAliveUntilItReportsAProblem() {
         assertThat(server.get("/alive").statusCode()).isEqualTo(200);
         server.health.aliveUnless(() -> Optional.of("the journal hangs"));
         assertThat(server.get("/alive").statusCode()).isEqualTo(500);
@@ -85,7 +85,7 @@ class HttpServerTest {
     }
 
     @Test
-    void members_can_be_read_and_not_changed() {
+    void membersCanBeReadAndNotChanged() {
         assertThat(server.get("/cluster/members").statusCode()).isEqualTo(200);
         var down = server.request("/cluster/members/x").PUT(HttpRequest.BodyPublishers.ofString("operation=down"));
         assertThat(server.send(down).statusCode()).isBetween(400, 499);
@@ -94,13 +94,13 @@ class HttpServerTest {
     }
 
     @Test
-    void further_routes_share_the_port() {
+    void furtherRoutesShareThePort() {
         assertThat(server.get("/metrics").body()).isEqualTo("all is well");
         assertThat(server.get("/elsewhere").statusCode()).isEqualTo(404);
     }
 
     @Test
-    void the_guard_runs_first() {
+    void theGuardRunsFirst() {
         assertThat(rejected("/metrics")).contains("\"reason\":\"NO_TOKEN\"", "\"message\":\"READ /metrics\"");
         assertThat(rejected("/cluster/members")).contains("READ /cluster/members");
         assertThat(rejected("/aitta/v1/nothing")).contains("READ /aitta/v1/nothing");
@@ -119,7 +119,7 @@ class HttpServerTest {
     }
 
     @Test
-    void a_port_in_use_is_reported_clearly() throws Exception {
+    void aPortInUseIsReportedClearly() throws Exception {
         try (var taken = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             int port = taken.getLocalPort();
             Throwable failure =

@@ -85,7 +85,7 @@ class KeysOverHttpProtectionTest {
     }
 
     @Test
-    void keys_need_a_token_even_on_the_same_machine() {
+    void keysNeedATokenEvenOnTheSameMachine() {
         orders.get("k").assertError(401, "NO_TOKEN");
         orders.send("HEAD", orders.path("k"), BodyPublishers.noBody()).assertStatus(401);
         orders.put("k", LARGE).assertError(401, "NO_TOKEN");
@@ -93,7 +93,7 @@ class KeysOverHttpProtectionTest {
     }
 
     @Test
-    void a_token_has_its_role_for_its_tables_only() {
+    void aTokenHasItsRoleForItsTablesOnly() {
         orders.put("role", "v", AUTH, bearer(WRITER)).assertStatus(204);
         orders.put("role", "x", AUTH, bearer(READER)).assertError(403, "PERMISSION_DENIED");
         orders.delete("role", AUTH, bearer(READER)).assertError(403, "PERMISSION_DENIED");
@@ -107,7 +107,7 @@ class KeysOverHttpProtectionTest {
     }
 
     @Test
-    void the_audit_log_has_denied_requests_but_no_keys_or_values() {
+    void theAuditLogHasDeniedRequestsButNoKeysOrValues() {
         var log = (Logger) LoggerFactory.getLogger(AuditLog.LOGGER);
         var logged = new ListAppender<ILoggingEvent>();
         Level before = log.getLevel();
@@ -132,7 +132,7 @@ class KeysOverHttpProtectionTest {
     }
 
     @Test
-    void requests_use_up_the_quota_of_their_table() {
+    void requestsUseUpTheQuotaOfTheirTable() {
         var metered = createTable("metered");
         metered.put("k", LARGE, AUTH, bearer(ADMIN)).assertStatus(204);
 
@@ -143,7 +143,7 @@ class KeysOverHttpProtectionTest {
     }
 
     @Test
-    void an_upload_is_charged_before_it_is_read_and_a_stalled_one_makes_way_for_the_next() throws Exception {
+    void anUploadIsChargedBeforeItIsReadAndAStalledOneMakesWayForTheNext() throws Exception {
         try (var stalled = orders.connect("PUT " + orders.path("stalled?timeout_millis=60000") + " HTTP/1.1\r\n"
                 + "Host: localhost\r\nAuthorization: " + bearer(WRITER) + "\r\n"
                 + "Expect: 100-continue\r\nContent-Length: " + LARGE.length() + "\r\n\r\n")) {
@@ -159,7 +159,7 @@ class KeysOverHttpProtectionTest {
     @Test
     @Order(Integer.MAX_VALUE)
     @SuppressWarnings("try") // The connections only have to stay open.
-    void downloads_that_are_not_read_are_evicted_and_others_continue() throws Exception {
+    void downloadsThatAreNotReadAreEvictedAndOthersContinue() throws Exception {
         orders.put("download", LARGE, AUTH, bearer(WRITER)).assertStatus(204);
         assertThat(orders.get("download", AUTH, bearer(WRITER)).text()).isEqualTo(LARGE);
         double before = evictions();
@@ -184,7 +184,7 @@ class KeysOverHttpProtectionTest {
     }
 
     @Test
-    void requests_are_counted_in_the_metrics() {
+    void requestsAreCountedInTheMetrics() {
         var counted = createTable("counted");
         counted.put("k", "v", AUTH, bearer(ADMIN)).assertStatus(204);
         counted.put("k?ttl=soon", "v", AUTH, bearer(ADMIN)).assertStatus(400);

@@ -34,7 +34,7 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void a_key_can_be_written_read_and_deleted() {
+    void aKeyCanBeWrittenReadAndDeleted() {
         http.get("greeting").assertError(404, "KEY_NOT_FOUND");
 
         String etag = http.put("greeting", "hello").assertStatus(204).header("ETag");
@@ -52,13 +52,13 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void an_empty_value_is_not_a_missing_key() {
+    void anEmptyValueIsNotAMissingKey() {
         http.put("empty", "").assertStatus(204);
         assertThat(http.get("empty").assertStatus(200).body()).isEmpty();
     }
 
     @Test
-    void HEAD_returns_the_size_and_version_without_the_value() {
+    void headReturnsTheSizeAndVersionWithoutTheValue() {
         long version = table.set("head", "12345").await();
         var head = http.send("HEAD", http.path("head"), BodyPublishers.noBody()).assertStatus(200);
         assertThat(head.header("Content-Length")).isEqualTo("5");
@@ -81,7 +81,7 @@ class KeysOverHttpTest {
         "%00%FF, 00ff",
         "%00%fe, 00fe",
     })
-    void the_key_is_the_rest_of_the_path_byte_for_byte(String inUrl, String hex) {
+    void theKeyIsTheRestOfThePathByteForByte(String inUrl, String hex) {
         http.put(inUrl, inUrl).assertStatus(204);
         assertThat(table.get(HexFormat.of().parseHex(hex)).await().orElseThrow().utf8())
                 .isEqualTo(inUrl);
@@ -89,14 +89,14 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void the_longest_key_fits_into_a_URL() {
+    void theLongestKeyFitsIntoAUrl() {
         http.put("%FF".repeat(1024), "v").assertStatus(204);
         http.put("/".repeat(1024), "v").assertStatus(204);
         http.put("k".repeat(1025), "v").assertError(400, "KEY_TOO_LARGE");
     }
 
     @Test
-    void a_request_line_may_have_the_host_as_for_a_proxy() throws Exception {
+    void aRequestLineMayHaveTheHostAsForAProxy() throws Exception {
         table.set("proxied", "v").await();
         try (var connection =
                 http.connect("GET http://localhost" + http.path("proxied") + " HTTP/1.1\r\nHost: localhost\r\n\r\n")) {
@@ -106,7 +106,7 @@ class KeysOverHttpTest {
 
     @ParameterizedTest
     @CsvSource({"false", "true"})
-    void values_may_be_any_bytes_up_to_the_limit(boolean chunked) {
+    void valuesMayBeAnyBytesUpToTheLimit(boolean chunked) {
         var value = new byte[MAX_VALUE_BYTES];
         new Random(1).nextBytes(value);
         String key = "large-" + chunked;
@@ -125,7 +125,7 @@ class KeysOverHttpTest {
 
     @ParameterizedTest
     @CsvSource({"Content-Length: 10, abc", "Transfer-Encoding: chunked, 3~abc~"})
-    void an_upload_that_breaks_off_stores_nothing(String header, String body) throws Exception {
+    void anInterruptedUploadStoresNothing(String header, String body) throws Exception {
         String request = "PUT " + http.path("partial") + " HTTP/1.1~Host: localhost~" + header + "~~" + body;
         try (var connection = http.connect(request.replace("~", "\r\n"))) {
             connection.socket().shutdownOutput();
@@ -135,7 +135,7 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void a_TTL_is_set_by_a_parameter_and_reported_in_a_header() {
+    void aTtlIsSetByAParameterAndReportedInAHeader() {
         http.put("expiring?ttl=1h30m", "v").assertStatus(204);
         assertThat(Long.parseLong(http.get("expiring").header("Aitta-TTL-Millis")))
                 .isBetween(5_300_000L, 5_400_000L);
@@ -145,7 +145,7 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void writes_can_depend_on_whether_the_key_exists() {
+    void writesCanDependOnWhetherTheKeyExists() {
         assertThat(http.put("lock", "a", "If-Match", "*")
                         .assertError(412, "CONDITION_FAILED")
                         .header("ETag"))
@@ -160,7 +160,7 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void writes_can_depend_on_the_version() {
+    void writesCanDependOnTheVersion() {
         String first = http.put("cas", "1").header("ETag");
         String second =
                 http.put("cas", "2", "If-Match", first).assertStatus(204).header("ETag");
@@ -175,7 +175,7 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void reads_can_depend_on_the_version() {
+    void readsCanDependOnTheVersion() {
         String old = http.put("cached", "1").header("ETag");
         String current = http.put("cached", "2").header("ETag");
 
@@ -190,7 +190,7 @@ class KeysOverHttpTest {
 
     /** The node accepts a staleness limit only for eventual reads, which shows the level that has reached it. */
     @Test
-    void a_read_can_choose_its_consistency() {
+    void aReadCanChooseItsConsistency() {
         table.set("level", "v").await();
         http.get("level?consistency=strong").assertStatus(200);
         http.get("level?consistency=eventual&max_staleness_millis=500").assertStatus(200);
@@ -218,7 +218,7 @@ class KeysOverHttpTest {
                 "PUT    | ''                         | Content-Range | bytes 0-0/9 | MALFORMED_REQUEST | Content-Range",
                 "PUT    | ''                         | Content-Encoding | gzip  | MALFORMED_REQUEST | Content-Encoding",
             })
-    void invalid_input_is_named_and_changes_nothing(
+    void invalidInputIsNamedAndChangesNothing(
             String method, String query, String header, String value, String reason, String field) {
         long version = table.set("untouched", "v").await();
         String[] headers = header == null ? new String[0] : new String[] {header, value};
@@ -230,7 +230,7 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void other_mistakes_have_reasons_of_their_own() {
+    void otherInvalidRequestsHaveTheirOwnErrorReasons() {
         http.put("", "v").assertError(400, "EMPTY_KEY");
         http.put("k?ttl=" + "1s".repeat(1_900), "v").assertError(400, "BAD_TIME_TO_LIVE");
         http.put("k", "v", "If-Match", "*", "If-None-Match", "*").assertError(400, "BAD_CONDITION");
@@ -249,7 +249,7 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void a_browser_never_renders_a_value() {
+    void aBrowserNeverRendersAValue() {
         http.put("page.html", "<script>alert(1)</script>", "Content-Type", "text/html")
                 .assertStatus(204);
 
@@ -263,7 +263,7 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void pages_of_other_sites_can_neither_read_nor_write() throws Exception {
+    void pagesOfOtherSitesCanNeitherReadNorWrite() throws Exception {
         table.set("private", "v").await();
 
         http.put("private", "x", "Origin", "http://evil.example").assertError(403, "CROSS_SITE_REQUEST");

@@ -46,7 +46,7 @@ class LogLevelsTest {
     }
 
     @Test
-    void a_level_applies_until_it_is_reset() {
+    void aLevelAppliesUntilItIsReset() {
         var logger = LoggerFactory.getLogger(NAME);
         assertThat(logger.isTraceEnabled()).isFalse();
         assertThat(put(NAME, "TRACE").body()).contains("\"level\":\"TRACE\",\"inherited\":false");
@@ -57,13 +57,13 @@ class LogLevelsTest {
     }
 
     @Test
-    void all_loggers_are_listed() {
+    void allLoggersAreListed() {
         LoggerFactory.getLogger(NAME);
         assertThat(server.get("/aitta/v1/loggers").body()).contains("{\"name\":\"" + NAME + "\"", "{\"name\":\"ROOT\"");
     }
 
     @Test
-    void invalid_input_is_rejected_with_the_valid_values() {
+    void invalidInputIsRejectedWithTheValidValues() {
         assertThat(put(NAME, "LOUD").body()).contains("BAD_LEVEL", "TRACE, DEBUG, INFO, WARN, ERROR, OFF, or empty");
         assertThat(put("ROOT", "").body()).contains("BAD_LEVEL");
         assertThat(put("../etc".replace("/", "%2F"), "INFO").body()).contains("BAD_LOGGER_NAME");

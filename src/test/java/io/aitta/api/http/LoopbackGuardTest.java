@@ -22,7 +22,7 @@ class LoopbackGuardTest {
 
     @ParameterizedTest
     @EnumSource(RequiredPermission.class)
-    void local_callers_may_do_everything(RequiredPermission need) {
+    void localCallersMayDoEverything(RequiredPermission need) {
         assertThat(rejection("127.0.0.1", "127.0.0.1", need)).isEmpty();
         assertThat(rejection("127.3.2.1", "127.3.2.1", need)).isEmpty();
         assertThat(rejection("::1", "[::1]", need)).isEmpty();
@@ -30,7 +30,7 @@ class LoopbackGuardTest {
 
     @ParameterizedTest
     @EnumSource(RequiredPermission.class)
-    void remote_callers_may_call_health_checks(RequiredPermission need) {
+    void remoteCallersMayCallHealthChecks(RequiredPermission need) {
         assertThat(rejection("10.0.0.7", "10.0.0.1", need).map(rejection -> rejection.reason()))
                 .isEqualTo(
                         need == RequiredPermission.NOTHING
@@ -39,7 +39,7 @@ class LoopbackGuardTest {
     }
 
     @Test
-    void a_caller_without_an_address_is_not_local() {
+    void aCallerWithoutAnAddressIsNotLocal() {
         var request = HttpRequest.create("/metrics").addHeader(Host.create("127.0.0.1"));
         assertThat(guard.judge(request, wanted(RequiredPermission.READ)).rejection())
                 .isPresent();
@@ -47,13 +47,13 @@ class LoopbackGuardTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"localhost", "LOCALHOST", "node1.lan", "127.0.0.1", "[::1]", ""})
-    void own_host_names_are_accepted(String host) {
+    void ownHostNamesAreAccepted(String host) {
         assertThat(rejection("127.0.0.1", host, RequiredPermission.CHANGE)).isEmpty();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"evil.example", "127.0.0.1.evil.example", "localhost.evil.example", "a1"})
-    void dns_rebinding_is_rejected(String host) {
+    void dnsRebindingIsRejected(String host) {
         assertThat(rejection("127.0.0.1", host, RequiredPermission.READ).map(rejection -> rejection.reason()))
                 .contains(ErrorReason.HOST_NOT_ALLOWED);
     }

@@ -46,7 +46,7 @@ class OpenApiTest {
     }
 
     @Test
-    void all_routes_are_in_it_and_nothing_else_is() {
+    void theDocumentDescribesExactlyTheExistingRoutes() {
         Set<String> described = new HashSet<>();
         document.at("/paths").fields().forEachRemaining(path -> path.getValue()
                 .fieldNames()
@@ -59,7 +59,7 @@ class OpenApiTest {
     }
 
     @Test
-    void everything_it_describes_is_served_at_the_port() {
+    void everyDescribedRouteIsServed() {
         document.at("/paths")
                 .fields()
                 .forEachRemaining(path -> path.getValue().fields().forEachRemaining(operation -> {
@@ -76,7 +76,7 @@ class OpenApiTest {
     }
 
     @Test
-    void parameters_and_bodies_are_the_fields_of_the_request() {
+    void parametersAndBodiesAreTheFieldsOfTheRequest() {
         for (ApiRoute route : jsonRoutes()) {
             var operation = document.at("/paths")
                     .path("/aitta/v1" + route.path())
@@ -100,7 +100,7 @@ class OpenApiTest {
     }
 
     @Test
-    void keys_have_raw_bodies_and_conditional_headers() {
+    void keysHaveRawBodiesAndConditionalHeaders() {
         var key = document.at("/paths").path("/aitta/v1/tables/{table}/keys/{key}");
         assertThat(key.at("/get/parameters").findValuesAsText("name"))
                 .containsExactly(
@@ -120,7 +120,7 @@ class OpenApiTest {
 
     /** The fields of a GET request are in the query string, which cannot hold lists or messages. */
     @Test
-    void queries_have_scalar_fields_only() {
+    void queriesHaveScalarFieldsOnly() {
         assertThat(jsonRoutes())
                 .filteredOn(route -> route.method() == ApiRoute.Method.GET)
                 .flatExtracting(route -> route.request().getFields())
@@ -128,7 +128,7 @@ class OpenApiTest {
     }
 
     @Test
-    void fields_that_a_response_always_has_are_required_and_the_rest_are_declared() throws Exception {
+    void responseFieldsThatAreAlwaysPresentAreMarkedAsRequired() throws Exception {
         Set<Descriptor> seen = new HashSet<>();
         jsonRoutes().forEach(route -> collect(route.response(), seen));
         collect(ApiError.getDescriptor(), seen);
@@ -151,7 +151,7 @@ class OpenApiTest {
     }
 
     @Test
-    void every_reference_resolves() {
+    void everyReferenceResolves() {
         var references = document.findValuesAsText("$ref");
         assertThat(references).isNotEmpty();
         assertThat(new HashSet<>(references))

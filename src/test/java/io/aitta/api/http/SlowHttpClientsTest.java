@@ -45,13 +45,13 @@ class SlowHttpClientsTest {
     }
 
     @Test
-    void the_idle_timeout_is_what_the_documents_say() {
+    void theIdleTimeoutMatchesTheDocumentation() {
         assertThat(HttpServer.limits(open.system).getTimeouts().idleTimeout().toSeconds())
                 .isEqualTo(75);
     }
 
     @Test
-    void connections_that_say_nothing_or_stop_in_the_middle_of_their_headers_are_closed() throws Exception {
+    void silentConnectionsAndThoseWithIncompleteHeadersAreClosed() throws Exception {
         for (var words : List.of("", "GET /al", "GET /alive HTTP/1.1\r\nHost: 127.0", "POST / HTTP/1.1\r\nX")) {
             try (var silent = connected(withShortTimeout.address().getPort())) {
                 silent.getOutputStream().write(words.getBytes());
@@ -61,7 +61,7 @@ class SlowHttpClientsTest {
     }
 
     @Test
-    void headers_that_come_a_byte_at_a_time_end_at_their_limit_and_others_are_served_meanwhile() throws Exception {
+    void headersSentByteByByteAreLimitedAndDoNotBlockOtherClients() throws Exception {
         try (var dribbling = connected(open.port())) {
             dribbling.setTcpNoDelay(true);
             var out = dribbling.getOutputStream();
@@ -77,21 +77,21 @@ class SlowHttpClientsTest {
     }
 
     @Test
-    void a_body_that_does_not_arrive_times_out_in_seconds() throws Exception {
+    void aBodyThatDoesNotArriveTimesOutInSeconds() throws Exception {
         assertThat(responseTo("POST /aitta/v1/nodes/n1/drain HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                         + "Content-Type: application/json\r\nContent-Length: 20\r\n\r\n{"))
                 .contains(" 408 ");
     }
 
     @Test
-    void a_body_that_is_too_large_is_not_read() throws Exception {
+    void aBodyThatIsTooLargeIsNotRead() throws Exception {
         assertThat(responseTo("POST /aitta/v1/nodes/n1/drain HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                         + "Content-Type: application/json\r\nContent-Length: 100000000\r\n\r\n{"))
                 .containsAnyOf(" 413 ", " 400 ");
     }
 
     @Test
-    void headers_that_are_too_long_or_too_many_are_not_read() throws Exception {
+    void headersThatAreTooLongOrTooManyAreNotRead() throws Exception {
         assertThat(responseTo("GET /ready HTTP/1.1\r\nHost: 127.0.0.1\r\nX: " + "x".repeat(100_000) + "\r\n\r\n"))
                 .contains(" 431 ");
         assertThat(responseTo("GET /ready HTTP/1.1\r\nHost: 127.0.0.1\r\n" + "X: x\r\n".repeat(1_000) + "\r\n"))

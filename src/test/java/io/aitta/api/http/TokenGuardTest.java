@@ -46,12 +46,12 @@ class TokenGuardTest {
     }
 
     @Test
-    void health_is_for_everyone() {
+    void healthChecksNeedNoToken() {
         assertThat(rejection(ELSEWHERE, null, RequiredPermission.NOTHING, null)).isEmpty();
     }
 
     @Test
-    void reading_state_is_open_on_this_machine_and_needs_a_token_elsewhere() {
+    void readingStateIsOpenOnThisMachineAndNeedsATokenElsewhere() {
         assertThat(rejection(HERE, null, RequiredPermission.READ, null)).isEmpty();
         assertThat(rejection(ELSEWHERE, null, RequiredPermission.READ, null)).contains("401 NO_TOKEN");
         assertThat(rejection(ELSEWHERE, "Bearer " + Tokens.create(), RequiredPermission.READ, null))
@@ -63,7 +63,7 @@ class TokenGuardTest {
     }
 
     @Test
-    void on_a_port_that_other_machines_reach_a_loopback_address_does_not_replace_a_token() {
+    void aLoopbackCallerNeedsATokenOnAPortThatOtherMachinesCanReach() {
         guard = new TokenGuard(access);
         assertThat(rejection(HERE, null, RequiredPermission.NOTHING, null)).isEmpty();
         assertThat(rejection(HERE, null, RequiredPermission.READ, null)).contains("401 NO_TOKEN");
@@ -72,7 +72,7 @@ class TokenGuardTest {
     }
 
     @Test
-    void changing_needs_an_administrator_on_this_machine_too() {
+    void changesNeedAnAdministratorEvenFromThisMachine() {
         assertThat(rejection(HERE, null, RequiredPermission.CHANGE, null)).contains("401 NO_TOKEN");
         assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.CHANGE, "mine"))
                 .contains("403 PERMISSION_DENIED");
@@ -81,7 +81,7 @@ class TokenGuardTest {
     }
 
     @Test
-    void what_only_administrators_see_needs_one_of_all_tables_on_this_machine_too() {
+    void adminOnlyQueriesNeedAnAdministratorOfAllTablesEvenFromThisMachine() {
         for (String from : List.of(HERE, ELSEWHERE)) {
             assertThat(rejection(from, null, RequiredPermission.READ_AS_ADMIN, null))
                     .contains("401 NO_TOKEN");
@@ -95,7 +95,7 @@ class TokenGuardTest {
     }
 
     @Test
-    void keys_are_for_readers_of_their_table_on_this_machine_too() {
+    void keysNeedAReaderOfTheirTableEvenFromThisMachine() {
         assertThat(rejection(HERE, null, RequiredPermission.READ_DATA, "mine")).contains("401 NO_TOKEN");
         assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, "mine"))
                 .isEmpty();
@@ -106,7 +106,7 @@ class TokenGuardTest {
     }
 
     @Test
-    void a_browser_sends_the_token_as_a_password() {
+    void aBrowserSendsTheTokenAsAPassword() {
         assertThat(rejection(ELSEWHERE, basic("anyone:" + admin), RequiredPermission.CHANGE, null))
                 .isEmpty();
         assertThat(rejection(ELSEWHERE, basic("anyone:wrong"), RequiredPermission.READ, null))

@@ -38,7 +38,7 @@ class WriteOutcomeStatusTest {
     @EnumSource(
             mode = EnumSource.Mode.EXCLUDE,
             names = {"ERROR_REASON_UNSPECIFIED", "UNRECOGNIZED"})
-    void only_an_unknown_outcome_is_504_and_only_a_bug_is_500(ErrorReason reason) {
+    void onlyAnUnknownOutcomeReturns504AndOnlyABugReturns500(ErrorReason reason) {
         int status = new KeyClient(new InetSocketAddress(open.port()), "t")
                 .put(reason.name(), "v")
                 .status();
@@ -50,7 +50,7 @@ class WriteOutcomeStatusTest {
     }
 
     @Test
-    void a_write_that_is_stuck_past_the_timeout_of_the_port_is_504() throws Exception {
+    void aWriteThatIsStuckPastTheTimeoutOfThePortReturns504() throws Exception {
         var stuck = ApiRoute.all((method, request, call) -> new CompletableFuture<Message>());
         var server = open.openWithRequestTimeout(Duration.ofMillis(200), stuck);
         try {
@@ -62,7 +62,7 @@ class WriteOutcomeStatusTest {
 
     /** Pekko HTTP resets the connection right after this response, so a client sees it only sometimes. */
     @Test
-    void a_write_that_is_cut_off_by_a_shutdown_is_504() {
+    void aWriteThatIsCutOffByAShutdownReturns504() {
         var response = HttpServer.limits(open.system).getTerminationDeadlineExceededResponse();
         assertThat(response.status().intValue()).isEqualTo(504);
     }

@@ -42,7 +42,7 @@ class BadRequestTest {
     }
 
     @Test
-    void no_operation_takes_an_empty_key() {
+    void noOperationTakesAnEmptyKey() {
         List<ThrowingCallable> calls = List.of(
                 () -> kv.get(get("").build()),
                 () -> kv.exists(exists("").build()),
@@ -58,7 +58,7 @@ class BadRequestTest {
     }
 
     @Test
-    void no_write_touches_the_systems_own_tables() {
+    void noWriteCanChangeASystemTable() {
         List<ThrowingCallable> calls = List.of(
                 () -> kv.set(set("k", "v").setTable("_meta").build()),
                 () -> kv.delete(delete("k").setTable("_meta").build()),
@@ -72,7 +72,7 @@ class BadRequestTest {
     }
 
     @Test
-    void a_time_to_live_of_zero_is_rejected() {
+    void aTimeToLiveOfZeroIsRejected() {
         rejected(() -> kv.expire(expire("k", 0).build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_TIME_TO_LIVE")
                 .blaming("time_to_live_millis")
@@ -80,7 +80,7 @@ class BadRequestTest {
     }
 
     @Test
-    void an_empty_condition_is_rejected() {
+    void anEmptyConditionIsRejected() {
         rejected(() -> kv.set(set("k", "v")
                         .setCondition(Condition.getDefaultInstance())
                         .build()))
@@ -93,7 +93,7 @@ class BadRequestTest {
     }
 
     @Test
-    void a_condition_is_no_larger_than_a_value_and_counts_toward_the_request() {
+    void aConditionIsNoLargerThanAValueAndCountsTowardTheRequest() {
         rejected(() -> kv.delete(
                         delete("k").setCondition(hasValue("v".repeat(524_289))).build()))
                 .with(Code.INVALID_ARGUMENT, "VALUE_TOO_LARGE")
@@ -105,7 +105,7 @@ class BadRequestTest {
     }
 
     @Test
-    void a_tables_own_limit_of_values_is_kept_by_every_write() {
+    void everyWriteRespectsTheValueSizeLimitOfItsTable() {
         var options = TableOptions.newBuilder().setMaxValueBytes(10).build();
         open.topology.publish(FakeTopology.of(4, "default", 16, options));
         rejected(() -> kv.set(set("k", "v".repeat(11)).build()))
@@ -115,7 +115,7 @@ class BadRequestTest {
     }
 
     @Test
-    void an_unknown_acknowledgement_is_rejected() {
+    void anUnknownAcknowledgementIsRejected() {
         var header = RequestHeader.newBuilder().setAcknowledgementValue(99);
         rejected(() -> kv.increment(increment("k", 1).setHeader(header).build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_ACKNOWLEDGEMENT")
@@ -129,7 +129,7 @@ class BadRequestTest {
     }
 
     @Test
-    void a_staleness_limit_needs_an_eventual_read() {
+    void aStalenessLimitNeedsAnEventualRead() {
         for (var consistency :
                 List.of(ReadConsistency.READ_CONSISTENCY_STRONG, ReadConsistency.READ_CONSISTENCY_SESSION)) {
             rejected(() -> kv.get(get("k").setConsistency(consistency)

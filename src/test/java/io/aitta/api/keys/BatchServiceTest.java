@@ -46,7 +46,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void outcomes_come_in_the_order_of_the_input_over_all_partitions() {
+    void outcomesComeInTheOrderOfTheInputOverAllPartitions() {
         var keys = IntStream.range(0, 100).mapToObj(i -> "key-" + i).toList();
         List<KeyWrite> writes = kv.multiSet(multiSet(keys, "v")).getWritesList();
         assertThat(writes).hasSize(100).noneMatch(KeyWrite::hasError);
@@ -60,7 +60,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void each_entry_has_its_own_outcome() {
+    void eachEntryHasItsOwnOutcome() {
         var keys = List.of("done", "rejected", "unknown", "done-too");
         open.partitions.onWrite = (partition, operation) -> switch (operation
                 .getSet()
@@ -81,7 +81,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void the_keys_of_an_unreadable_partition_fail_and_the_others_are_read() {
+    void theKeysOfAnUnreadablePartitionFailAndTheOthersAreRead() {
         var keys = IntStream.range(0, 50).mapToObj(i -> "key-" + i).toList();
         kv.multiSet(multiSet(keys, "v"));
         open.partitions.onRead = (partition, wanted) -> partition.partition() != 3
@@ -96,7 +96,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void the_last_entry_of_a_duplicate_key_is_written() {
+    void theLastEntryOfADuplicateKeyIsWritten() {
         var writes = kv.multiSet(multiSet(List.of("k", "other", "k"), "v")).getWritesList();
         assertThat(writes).hasSize(3).allMatch(write -> write.getVersion() > 0);
         assertThat(writes.get(0)).isEqualTo(writes.get(2));
@@ -114,7 +114,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void each_entry_has_a_stamp_of_its_own() {
+    void eachEntryHasAStampOfItsOwn() {
         var session = Session.newBuilder()
                 .setClientId(ByteString.copyFrom(new byte[16]))
                 .setSequence(7);
@@ -130,13 +130,13 @@ class BatchServiceTest {
     }
 
     @Test
-    void an_empty_request_gets_an_empty_response() {
+    void anEmptyRequestGetsAnEmptyResponse() {
         assertThat(kv.multiSet(multiSet(List.of(), "v")).getWritesList()).isEmpty();
         assertThat(kv.multiGet(multiGet(List.of())).getReadsList()).isEmpty();
     }
 
     @Test
-    void one_bad_entry_rejects_all_before_anything_is_written() {
+    void oneBadEntryRejectsAllBeforeAnythingIsWritten() {
         rejected(() -> kv.multiSet(multiSet(List.of("good", ""), "v")))
                 .with(Code.INVALID_ARGUMENT, "EMPTY_KEY")
                 .blaming("entries[1].key");
@@ -147,7 +147,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void too_many_keys_are_rejected() {
+    void tooManyKeysAreRejected() {
         var keys = IntStream.range(0, 101).mapToObj(i -> "key-" + i).toList();
         rejected(() -> kv.multiSet(multiSet(keys, "v")))
                 .with(Code.INVALID_ARGUMENT, "TOO_MANY_KEYS")
@@ -156,7 +156,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void too_many_bytes_are_rejected() {
+    void tooManyBytesAreRejected() {
         rejected(() -> kv.multiSet(multiSet(List.of("a", "b", "c"), "v".repeat(400_000))))
                 .with(Code.RESOURCE_EXHAUSTED, "REQUEST_TOO_LARGE")
                 .saying("aitta.limits.request-bytes");
@@ -164,7 +164,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void a_response_that_would_grow_too_large_omits_values_and_says_which() {
+    void aResponseThatWouldGrowTooLargeOmitsValuesAndMarksThem() {
         var keys = List.of("a", "b", "c");
         keys.forEach(key -> kv.multiSet(multiSet(List.of(key), "v".repeat(400_000))));
         List<KeyRead> reads = kv.multiGet(multiGet(keys)).getReadsList();
@@ -175,7 +175,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void the_keys_of_a_partition_are_one_read_until_the_response_is_full() {
+    void theKeysOfAPartitionAreOneReadUntilTheResponseIsFull() {
         kv.multiSet(multiSet(List.of("{t}"), "v".repeat(500_000)));
         var keys = Collections.nCopies(100, "{t}");
         List<KeyRead> reads = kv.multiGet(multiGet(keys)).getReadsList();
@@ -188,7 +188,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void many_keys_of_one_partition_are_all_read_whenever_their_responses_arrive() {
+    void manyKeysOfOnePartitionAreAllReadWheneverTheirResponsesArrive() {
         var keys = IntStream.range(0, 100).mapToObj(i -> "{t}" + i).toList();
         kv.multiSet(multiSet(keys, "v"));
         var later = new CompletableFuture<Void>();
@@ -209,7 +209,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void a_response_has_the_positions_of_all_its_partitions() {
+    void aResponseHasThePositionsOfAllItsPartitions() {
         var keys = IntStream.range(0, 100).mapToObj(i -> "key-" + i).toList();
         var written = kv.multiSet(multiSet(keys, "v")).getHeader().getPositionsList();
         assertThat(written).extracting(Position::getPartition).hasSize(16).doesNotHaveDuplicates();
@@ -224,7 +224,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void fast_writes_of_many_keys_have_neither_version_nor_error() {
+    void fastWritesOfManyKeysHaveNeitherVersionNorError() {
         var fast = RequestHeader.newBuilder().setAcknowledgement(Acknowledgement.ACKNOWLEDGEMENT_FAST);
         var writes = kv.multiSet(multiSet(List.of("a", "b"), "v").toBuilder()
                         .setHeader(fast)
@@ -238,7 +238,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void each_removal_has_its_own_outcome() {
+    void eachRemovalHasItsOwnOutcome() {
         kv.multiSet(multiSet(List.of("there"), "v"));
         open.partitions.onWrite = (partition, operation) ->
                 operation.getDelete().getKey().toStringUtf8().equals("rejected")
@@ -255,7 +255,7 @@ class BatchServiceTest {
     }
 
     @Test
-    void each_entry_may_have_a_time_to_live_of_its_own() {
+    void eachEntryMayHaveATimeToLiveOfItsOwn() {
         var request = multiSet(List.of("short", "never"), "v").toBuilder();
         request.getEntriesBuilder(0).setTimeToLiveMillis(60_000);
         kv.multiSet(request.build());

@@ -40,7 +40,7 @@ class HashKeysTest {
     }
 
     @Test
-    void a_hash_exists_and_expires_and_goes_like_any_other_key() {
+    void aHashExistsExpiresAndIsDeletedLikeAnyOtherKey() {
         assertThat(kv.exists(exists("h").build()).getFound()).isTrue();
         assertThat(kv.timeToLive(timeToLive("h").build()).getRemainingMillis()).isBetween(1L, 60_000L);
         assertThat(kv.delete(delete("h").build()).getExisted()).isTrue();
@@ -48,7 +48,7 @@ class HashKeysTest {
     }
 
     @Test
-    void what_needs_its_value_is_rejected_by_name() {
+    void stringOperationsOnAHashAreRejectedWithWrongType() {
         rejected(() -> kv.get(get("h").build())).with(Code.FAILED_PRECONDITION, "WRONG_TYPE");
         rejected(() -> kv.append(append("h", "x").build())).with(Code.FAILED_PRECONDITION, "WRONG_TYPE");
         rejected(() -> kv.increment(increment("h", 1).build())).with(Code.FAILED_PRECONDITION, "WRONG_TYPE");
@@ -65,7 +65,7 @@ class HashKeysTest {
     }
 
     @Test
-    void a_scan_returns_the_field_count_of_a_hash() {
+    void aScanReturnsTheFieldCountOfAHash() {
         open.partitions.scans.put("h", new Value(new byte[0], 3, 0, 17, ValueType.VALUE_TYPE_HASH));
         var entry = kv.scanPage(ScanRequest.newBuilder().setTable("default").build())
                 .getEntries(0);
@@ -74,7 +74,7 @@ class HashKeysTest {
     }
 
     @Test
-    void fields_have_the_limits_of_values() {
+    void fieldsHaveTheLimitsOfValues() {
         rejected(() -> kv.setFields(fields("h", "name", "x".repeat(600 << 10)).build()))
                 .with(Code.INVALID_ARGUMENT, "VALUE_TOO_LARGE")
                 .blaming("fields");

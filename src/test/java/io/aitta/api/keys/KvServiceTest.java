@@ -45,7 +45,7 @@ class KvServiceTest {
     }
 
     @Test
-    void a_value_that_was_set_is_read_until_it_is_deleted() {
+    void aValueThatWasSetIsReadUntilItIsDeleted() {
         long version = kv.set(set("greeting", "hello").build()).getVersion();
         GetResponse found = kv.get(get("greeting").build());
         assertThat(found.getFound()).isTrue();
@@ -57,7 +57,7 @@ class KvServiceTest {
     }
 
     @Test
-    void empty_values_and_the_largest_keys_and_values_pass() {
+    void emptyValuesAndTheLargestKeysAndValuesAreAccepted() {
         kv.set(set("empty", "").build());
         assertThat(kv.get(get("empty").build()).getFound()).isTrue();
         var key = ByteString.copyFrom(new byte[1024]);
@@ -76,7 +76,7 @@ class KvServiceTest {
     }
 
     @Test
-    void a_request_goes_to_the_partition_of_its_key_with_its_level() {
+    void aRequestGoesToThePartitionOfItsKeyWithItsLevel() {
         kv.set(set("user:{42}:name", "x").build());
         kv.get(get("user:{42}:name")
                 .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
@@ -89,7 +89,7 @@ class KvServiceTest {
     }
 
     @Test
-    void an_empty_key_is_rejected() {
+    void anEmptyKeyIsRejected() {
         rejected(() -> kv.set(set("", "x").build()))
                 .with(Code.INVALID_ARGUMENT, "EMPTY_KEY")
                 .blaming("key");
@@ -99,7 +99,7 @@ class KvServiceTest {
     }
 
     @Test
-    void an_oversize_key_or_value_is_rejected_with_both_sizes() {
+    void anOversizeKeyOrValueIsRejectedWithBothSizes() {
         rejected(() -> kv.set(set("k".repeat(1025), "x").build()))
                 .with(Code.INVALID_ARGUMENT, "KEY_TOO_LARGE")
                 .blaming("key")
@@ -112,7 +112,7 @@ class KvServiceTest {
     }
 
     @Test
-    void an_unknown_table_is_rejected_with_a_hint_at_those_there_are() {
+    void anUnknownTableIsRejectedWithAListOfTheExistingTables() {
         rejected(() -> kv.get(get("k").setTable("defualt").build()))
                 .with(Code.NOT_FOUND, "TABLE_NOT_FOUND")
                 .saying("'defualt'", "there are: default");
@@ -120,14 +120,14 @@ class KvServiceTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "a/b", "ä", "two words", "-dash", "tab\there", "@", "nul\0", "_"})
-    void a_table_name_with_odd_characters_is_rejected(String name) {
+    void aTableNameWithOddCharactersIsRejected(String name) {
         rejected(() -> kv.get(get("k").setTable(name).build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_TABLE_NAME")
                 .blaming("table");
     }
 
     @Test
-    void a_very_long_table_name_is_truncated_in_the_error() {
+    void aVeryLongTableNameIsTruncatedInTheError() {
         var rejection = rejected(
                         () -> kv.get(get("k").setTable("x".repeat(100_000)).build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_TABLE_NAME");
@@ -135,7 +135,7 @@ class KvServiceTest {
     }
 
     @Test
-    void the_systems_own_tables_cannot_be_written() {
+    void systemTablesCannotBeWritten() {
         rejected(() -> kv.set(set("k", "v").setTable("_meta").build()))
                 .with(Code.FAILED_PRECONDITION, "TABLE_PROTECTED");
         rejected(() -> kv.delete(delete("k").setTable("_meta").build()))
@@ -143,14 +143,14 @@ class KvServiceTest {
     }
 
     @Test
-    void an_unknown_read_level_is_rejected() {
+    void anUnknownReadLevelIsRejected() {
         rejected(() -> kv.get(get("k").setConsistencyValue(99).build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_CONSISTENCY")
                 .blaming("consistency");
     }
 
     @Test
-    void the_session_travels_with_the_operation() {
+    void theSessionIsSentWithTheOperation() {
         var id = ByteString.copyFrom(new byte[16]);
         var session = Session.newBuilder()
                 .setClientId(id)
@@ -168,7 +168,7 @@ class KvServiceTest {
     }
 
     @Test
-    void a_session_without_a_proper_identity_is_rejected() {
+    void aSessionWithoutAProperIdentityIsRejected() {
         var session =
                 Session.newBuilder().setClientId(ByteString.copyFromUtf8("me")).setSequence(1);
         var header = RequestHeader.newBuilder().setSession(session);
@@ -197,7 +197,7 @@ class KvServiceTest {
                 "SCAN_EXPIRED",
                 "DEADLINE_EXCEEDED"
             })
-    void every_rejection_of_a_partition_keeps_its_name(ErrorReason reason) {
+    void everyRejectionOfAPartitionKeepsItsReason(ErrorReason reason) {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(rejectedWrite(reason));
         open.partitions.onRead =
                 (partition, keys) -> CompletableFuture.completedFuture(new Rejection(reason, "because"));
@@ -221,7 +221,7 @@ class KvServiceTest {
     }
 
     @Test
-    void an_unknown_outcome_says_that_it_is_unknown() {
+    void anUnknownOutcomeIsReportedAsUnknown() {
         open.partitions.onWrite = (partition, operation) ->
                 CompletableFuture.completedFuture(new WriteReply.Unknown("the primary went away"));
         rejected(() -> kv.set(set("k", "v").build()))
@@ -230,7 +230,7 @@ class KvServiceTest {
     }
 
     @Test
-    void what_a_replica_rejects_when_applying_passes_through() {
+    void aRejectionDuringApplyReachesTheClientUnchanged() {
         var rejection = Outcome.newBuilder()
                 .setRejected(RejectedOutcome.newBuilder()
                         .setReason(ErrorReason.SESSION_EXPIRED)
@@ -247,7 +247,7 @@ class KvServiceTest {
     }
 
     @Test
-    void only_a_client_with_an_older_epoch_gets_the_route() {
+    void onlyAClientWithAnOlderEpochGetsTheRoute() {
         int partition = NewTables.partitionOf("k".getBytes(), 16);
         var route = PartitionRoute.newBuilder()
                 .setPartition(partition)
@@ -266,7 +266,7 @@ class KvServiceTest {
     }
 
     @Test
-    void a_new_topology_is_followed_at_once() {
+    void aNewTopologyIsFollowedAtOnce() {
         open.topology.publish(FakeTopology.of(4, "other", 1));
         rejected(() -> kv.get(get("k").build())).with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
         assertThat(kv.get(get("k").setTable("other").build()).getHeader().getEpoch())
@@ -274,7 +274,7 @@ class KvServiceTest {
     }
 
     @Test
-    void a_node_without_a_topology_does_not_say_that_there_is_no_table() {
+    void aNodeWithoutATopologyDoesNotReportTheTableAsMissing() {
         open.topology.publish(Topology.getDefaultInstance());
         rejected(() -> kv.get(get("k").build()))
                 .with(Code.UNAVAILABLE, "PARTITION_NOT_FOUND")

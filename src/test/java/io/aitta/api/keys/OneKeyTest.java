@@ -44,7 +44,7 @@ class OneKeyTest {
     }
 
     @Test
-    void a_key_exists_from_its_set_to_its_delete() {
+    void aKeyExistsFromItsSetToItsDelete() {
         assertThat(kv.exists(exists("k").build()).getFound()).isFalse();
         long version = kv.set(set("k", "v").build()).getVersion();
         assertThat(kv.exists(exists("k").build()).getFound()).isTrue();
@@ -54,7 +54,7 @@ class OneKeyTest {
     }
 
     @Test
-    void a_set_whose_condition_does_not_hold_says_so_and_what_stays() {
+    void aSetWhoseConditionFailsReturnsTheCurrentValue() {
         var first = kv.set(set("k", "one").setCondition(absent()).build());
         assertThat(first.getApplied()).isTrue();
         var again = kv.set(
@@ -72,7 +72,7 @@ class OneKeyTest {
     }
 
     @Test
-    void a_delete_reports_what_was_there() {
+    void aDeleteReportsThePreviousValue() {
         long version = kv.set(set("k", "v").setTimeToLiveMillis(60_000).build()).getVersion();
         var kept = kv.delete(delete("k").setCondition(hasValue("other")).build());
         assertThat(kept.getApplied()).isFalse();
@@ -86,7 +86,7 @@ class OneKeyTest {
     }
 
     @Test
-    void appends_and_increments_return_their_results() {
+    void appendsAndIncrementsReturnTheirResults() {
         assertThat(kv.append(append("log", "ab").build()).getLength()).isEqualTo(2);
         var longer = kv.append(append("log", "cde").build());
         assertThat(longer.getLength()).isEqualTo(5);
@@ -97,7 +97,7 @@ class OneKeyTest {
     }
 
     @Test
-    void what_replicas_reject_has_the_status_of_its_reason() {
+    void aRejectionByAReplicaHasTheStatusOfItsReason() {
         kv.set(set("k", "abc").build());
         rejected(() -> kv.increment(increment("k", 1).build())).with(Code.FAILED_PRECONDITION, "NOT_A_NUMBER");
         kv.set(set("k", Long.toString(Long.MAX_VALUE)).build());
@@ -108,7 +108,7 @@ class OneKeyTest {
     }
 
     @Test
-    void a_time_to_live_can_be_read_removed_and_set() {
+    void aTimeToLiveCanBeReadRemovedAndSet() {
         kv.set(set("k", "v").setTimeToLiveMillis(60_000).build());
         assertThat(kv.get(get("k").build()).getRemainingMillis()).isBetween(1L, 60_000L);
         assertThat(kv.timeToLive(timeToLive("k").build()).getRemainingMillis()).isBetween(1L, 60_000L);
@@ -125,7 +125,7 @@ class OneKeyTest {
     }
 
     @Test
-    void a_node_whose_clock_is_wrong_reports_times_to_live_by_the_expiry_clock() {
+    void aNodeWhoseClockIsWrongReportsTimesToLiveByTheExpiryClock() {
         for (long ahead : new long[] {-3_600_000, 3_600_000}) {
             open.partitions.aheadMillis = ahead;
             kv.set(set("k", "v").setTimeToLiveMillis(60_000).build());
@@ -138,13 +138,13 @@ class OneKeyTest {
     }
 
     @Test
-    void an_overflowing_time_to_live_never_expires() {
+    void anOverflowingTimeToLiveNeverExpires() {
         kv.set(set("k", "v").setTimeToLiveMillis(-1).build());
         assertThat(kv.get(get("k").build()).hasRemainingMillis()).isFalse();
     }
 
     @Test
-    void the_tables_time_to_live_holds_where_a_request_has_none() {
+    void theTablesDefaultTimeToLiveAppliesIfARequestHasNone() {
         var options = TableOptions.newBuilder().setDefaultTimeToLiveMillis(60_000);
         open.topology.publish(FakeTopology.of(4, "default", 16, options.build()));
         kv.set(set("default", "v").build());
@@ -158,7 +158,7 @@ class OneKeyTest {
     }
 
     @Test
-    void every_response_has_the_position_of_its_partition() {
+    void everyResponseHasThePositionOfItsPartition() {
         int partition = NewTables.partitionOf("k".getBytes(), 16);
         var first = Position.newBuilder()
                 .setPartition(partition)
@@ -174,7 +174,7 @@ class OneKeyTest {
     }
 
     @Test
-    void a_fast_write_says_no_more_than_that_it_was_ordered() {
+    void theResponseToAFastWriteHasNoResult() {
         kv.set(set("k", "1").build());
         var set = kv.set(set("k", "2").setReturnPrevious(true).setHeader(FAST).build());
         assertThat(set.getApplied()).isTrue();

@@ -27,7 +27,7 @@ class ReadFreshnessTest {
     }
 
     @Test
-    void the_table_provides_the_defaults_of_a_request() {
+    void theTableProvidesTheDefaultsOfARequest() {
         var unsaid = ReadConsistency.READ_CONSISTENCY_UNSPECIFIED;
         assertThat(ReadFreshness.of(unsaid, 0, NOTHING_SEEN, table(ReadConsistency.READ_CONSISTENCY_STRONG))
                         .of(5))
@@ -47,7 +47,7 @@ class ReadFreshnessTest {
     }
 
     @Test
-    void a_session_asks_each_partition_for_the_newest_that_was_seen_of_it() {
+    void aSessionReadRequiresTheNewestSeenPositionOfEachPartition() {
         var header = RequestHeader.newBuilder()
                 .addSeen(position(5, 10, 1))
                 .addSeen(position(5, 30, 1))
@@ -58,7 +58,7 @@ class ReadFreshnessTest {
     }
 
     @Test
-    void a_partition_without_a_seen_position_may_be_read_from_any_replica() {
+    void aPartitionWithoutASeenPositionMayBeReadFromAnyReplica() {
         assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, NOTHING_SEEN))
                 .isEqualTo(ReadLevel.EVENTUAL);
         var other = RequestHeader.newBuilder().addSeen(position(6, 99, 1)).build();
@@ -66,26 +66,26 @@ class ReadFreshnessTest {
     }
 
     @Test
-    void what_was_seen_of_an_older_table_of_that_name_does_not_count() {
+    void aPositionOfAnOlderTableWithTheSameNameIsIgnored() {
         var header = RequestHeader.newBuilder().addSeen(position(5, 10, 2)).build();
         assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, header)).isEqualTo(ReadLevel.EVENTUAL);
     }
 
     @Test
-    void what_was_seen_of_a_table_that_this_node_does_not_know_yet_is_not_read_from_the_former_one() {
+    void aPositionOfATableThatThisNodeDoesNotKnowYetForcesAStrongRead() {
         var header = RequestHeader.newBuilder().addSeen(position(5, 10, 4)).build();
         assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, header)).isEqualTo(ReadLevel.STRONG);
     }
 
     @Test
-    void positions_matter_to_session_reads_only() {
+    void positionsMatterToSessionReadsOnly() {
         var header = RequestHeader.newBuilder().addSeen(position(5, 10, 1)).build();
         assertThat(level(ReadConsistency.READ_CONSISTENCY_STRONG, 0, header)).isEqualTo(ReadLevel.STRONG);
         assertThat(level(ReadConsistency.READ_CONSISTENCY_EVENTUAL, 0, header)).isEqualTo(ReadLevel.EVENTUAL);
     }
 
     @Test
-    void numbers_are_unsigned() {
+    void positionsAndStalenessLimitsAreUnsigned() {
         var header = RequestHeader.newBuilder().addSeen(position(5, -1, 1)).build();
         assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, header))
                 .isEqualTo(new ReadLevel.Session(Long.MAX_VALUE));

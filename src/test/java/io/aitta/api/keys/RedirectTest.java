@@ -50,7 +50,7 @@ class RedirectTest {
     }
 
     @Test
-    void batchesOfReadsAreDividedAnew() {
+    void batchesOfReadsAreRegroupedAfterARedirect() {
         var batches = new BatchService(partitions, routing, checks, clock);
         partitions.apply(
                 new PartitionId("default", 1, 0),

@@ -34,7 +34,7 @@ class TransactionTest {
     }
 
     @Test
-    void every_kind_of_operation_is_applied_and_returns_its_result_in_order() {
+    void everyKindOfOperationIsAppliedAndReturnsItsResultInOrder() {
         kv.set(set("{t}a", "1").build());
         var response = kv.transaction(transaction()
                 .addCompares(compare("{t}a", hasValue("1")))
@@ -75,7 +75,7 @@ class TransactionTest {
     }
 
     @Test
-    void the_other_operations_are_done_if_a_compare_does_not_hold() {
+    void theElseOperationsRunIfACompareFails() {
         var response = kv.transaction(transaction()
                 .addCompares(compare("{t}a", hasValue("1")))
                 .addThenOperations(ofSet("{t}a", "then"))
@@ -87,7 +87,7 @@ class TransactionTest {
     }
 
     @Test
-    void compares_alone_tell_whether_they_hold() {
+    void aTransactionWithOnlyComparesReportsWhetherTheyHold() {
         var request = transaction()
                 .addCompares(
                         compare("k", Condition.newBuilder().setExists(false).build()));
@@ -97,7 +97,7 @@ class TransactionTest {
     }
 
     @Test
-    void a_rejected_operation_undoes_the_whole() {
+    void aRejectedOperationRollsBackTheWholeTransaction() {
         kv.set(set("{t}a", "abc").build());
         rejected(() -> kv.transaction(transaction()
                         .addThenOperations(ofSet("{t}b", "v"))
@@ -111,7 +111,7 @@ class TransactionTest {
     }
 
     @Test
-    void a_fast_transaction_has_no_results() {
+    void aFastTransactionHasNoResults() {
         var fast = RequestHeader.newBuilder().setAcknowledgement(Acknowledgement.ACKNOWLEDGEMENT_FAST);
         var response = kv.transaction(transaction()
                 .setHeader(fast)
@@ -130,7 +130,7 @@ class TransactionTest {
     }
 
     @Test
-    void keys_of_different_slots_are_rejected_by_name() {
+    void keysOfDifferentSlotsAreRejectedByName() {
         int ofA = KeyHash.slotOf("a".getBytes());
         int ofB = KeyHash.slotOf("b\n'".getBytes());
         assertThat(ofA).isNotEqualTo(ofB);
@@ -157,7 +157,7 @@ class TransactionTest {
     }
 
     @Test
-    void the_error_names_only_some_of_many_keys_of_other_partitions() {
+    void theErrorNamesOnlySomeOfManyKeysOfOtherPartitions() {
         var request = transaction();
         for (int i = 0; i < 100; i++) {
             request.addThenOperations(ofGet(i + "x".repeat(1_000)));
@@ -172,7 +172,7 @@ class TransactionTest {
     }
 
     @Test
-    void a_transaction_must_have_something_to_do() {
+    void anEmptyTransactionIsRejected() {
         rejected(() -> kv.transaction(transaction().build())).with(Code.INVALID_ARGUMENT, "BAD_TRANSACTION");
         rejected(() -> kv.transaction(transaction()
                         .addThenOperations(ofGet("a"))
@@ -183,7 +183,7 @@ class TransactionTest {
     }
 
     @Test
-    void a_transaction_has_at_most_as_many_parts_as_a_request_has_keys() {
+    void aTransactionIsSubjectToTheLimitOfKeysPerRequest() {
         var request = transaction();
         for (int i = 0; i < 101; i++) {
             request.addThenOperations(ofGet("a"));
@@ -194,7 +194,7 @@ class TransactionTest {
     }
 
     @Test
-    void a_transaction_has_the_limit_of_a_request() {
+    void aTransactionIsSubjectToTheRequestSizeLimit() {
         var half = ByteString.copyFrom(new byte[524_288]);
         var operation = TransactionOperation.newBuilder()
                 .setSet(TransactionOperation.Set.newBuilder().setKey(utf8("a")).setValue(half));
@@ -212,7 +212,7 @@ class TransactionTest {
     }
 
     @Test
-    void each_part_is_checked_as_a_request_of_its_own_would_be() {
+    void eachOperationIsValidatedLikeASeparateRequest() {
         rejected(() -> kv.transaction(transaction().addThenOperations(ofGet("")).build()))
                 .with(Code.INVALID_ARGUMENT, "EMPTY_KEY")
                 .blaming("then_operations[0].get.key");

@@ -65,7 +65,7 @@ class BlockingTest extends RedisNodeFixture {
 
     /** The slow script keeps the pop from being evaluated until the node has seen the end of the connection. */
     @Test
-    void anElementThatIsPoppedForAClosedConnectionGoesBack() {
+    void anElementThatIsPoppedForAClosedConnectionIsPutBack() {
         expect(send(client, "RPUSH q first second"), "2");
         var busy = connect();
         busy.send("EVAL", "for i = 1, 3e7 do end", "1", "q");

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class ClusterViewTest {
     @Test
-    void the_slot_map_and_the_routing_of_keys_follow_the_ranges_in_the_topology() {
+    void theSlotMapAndTheRoutingOfKeysFollowTheRangesInTheTopology() {
         var topology = FakeTopology.uneven();
         var routing = new RoutingTable(topology);
 

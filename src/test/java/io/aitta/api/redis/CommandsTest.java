@@ -65,7 +65,7 @@ class CommandsTest {
     }
 
     @Test
-    void strings() {
+    void stringCommandsReadAndWriteValues() {
         talk(
                 """
                 > SET a hello
@@ -100,7 +100,7 @@ class CommandsTest {
     }
 
     @Test
-    void conditionsOfSet() {
+    void setHonorsItsConditions() {
         talk(
                 """
                 > SET lock me NX PX 30000
@@ -127,7 +127,7 @@ class CommandsTest {
     }
 
     @Test
-    void numbers() {
+    void incrementCommandsAddNumbersAndRejectOverflow() {
         talk(
                 """
                 > INCR a
@@ -156,7 +156,7 @@ class CommandsTest {
     }
 
     @Test
-    void expiry() {
+    void expiryCommandsSetAndReportTheTimeToLive() {
         talk(
                 """
                 > SET a 1 EXAT 33000000000
@@ -199,7 +199,7 @@ class CommandsTest {
     }
 
     @Test
-    void keys() {
+    void keyCommandsRenameCopyAndDeleteKeys() {
         talk(
                 """
                 > SET {t}a 1
@@ -234,7 +234,7 @@ class CommandsTest {
     }
 
     @Test
-    void hashes() {
+    void hashCommandsReadAndWriteFields() {
         talk(
                 """
                 > HSET h b 2 a 1
@@ -392,7 +392,7 @@ class CommandsTest {
     }
 
     @Test
-    void littleMoreIsReadThanAReplyMayHold() {
+    void readingStopsSoonAfterTheReplyLimitIsReached() {
         client.call("SET", "large", "x".repeat(500_000));
         var command = new ArrayList<>(List.of("MGET"));
         command.addAll(Collections.nCopies(500, "large"));
@@ -439,7 +439,7 @@ class CommandsTest {
     }
 
     @Test
-    void transactions() {
+    void execRunsTheQueuedCommandsUnlessTheTransactionIsAborted() {
         talk(
                 """
                 > MULTI

@@ -21,7 +21,7 @@ class CursorsTest {
     private final Cursors cursors = start("n1");
 
     @Test
-    void aCursorFitsIntoAJavaScriptNumberAndLeadsBackThroughAnyNode() {
+    void aCursorFitsIntoAJavaScriptNumberAndWorksOnAnyNode() {
         // The last two names have the same hash.
         for (var issuer : List.of(cursors, start("n2"), start("an"), start("c0"))) {
             for (var position : List.of(FAR, new Position(3, null, 0), new Position(0, ByteString.EMPTY, 2))) {
@@ -35,7 +35,7 @@ class CursorsTest {
     }
 
     @Test
-    void aLostCursorBeginsItsBucketAgainButNotForEver() {
+    void aLostCursorRestartsItsBucketALimitedNumberOfTimes() {
         var lost = start("n2");
         nodes.clear();
         var position = FAR;
@@ -49,7 +49,7 @@ class CursorsTest {
     }
 
     @Test
-    void aCursorOfOneTableSaysNothingAboutAnother() {
+    void aCursorOfOneTableDoesNotApplyToAnotherTable() {
         assertThat(find("b", cursors.keep("a", FAR))).isEqualTo(RESTARTED);
     }
 
@@ -65,7 +65,7 @@ class CursorsTest {
     }
 
     @Test
-    void onlySoManyAreRemembered() {
+    void theNumberOfRememberedCursorsIsLimited() {
         long first = cursors.keep("a", FAR);
         for (int i = 0; i < 10_000; i++) {
             cursors.keep("a", FAR);

@@ -63,13 +63,13 @@ class HostileScriptsTest extends RedisNodeFixture {
             parameters before  | local function f(a, b, c, d, e, f, g, h, i, j, ...) end f()
             not allowed        | redis.call('eval', 'return 1', 0)
             """)
-    void theInterpreterSurvives(String error, String attack) {
+    void theInterpreterSurvivesEveryAttack(String error, String attack) {
         assertThat(eval(attack)).contains("-ERR", error);
         assertThat(eval("return redis.call('incr', KEYS[1])")).isEqualTo("1");
     }
 
     @Test
-    void nothingLeadsOutOfTheSandbox() {
+    void noScriptEscapesTheSandbox() {
         for (String name :
                 "java host io os debug package require dofile loadfile getfenv setfenv newproxy".split(" ")) {
             assertThat(eval("return loadstring('return " + name + "')()")).contains("nonexistent global variable");

@@ -42,7 +42,7 @@ class KeyspaceNotificationsTest {
     }
 
     @Test
-    void eventsThatTheBinlogNoLongerHasDisconnectOnlyTheirSubscribers() {
+    void eventsTrimmedFromTheBinlogDisconnectOnlyTheirSubscribers() {
         try (var subscriber = subscribe(CHANNEL);
                 var other = subscribe("__keyevent@orders__:set")) {
             duringAnOutage(() -> {
@@ -59,7 +59,7 @@ class KeyspaceNotificationsTest {
     }
 
     @Test
-    void aGapInTheLogOfANewPartitionDisconnects() {
+    void aGapInTheLogOfANewPartitionDisconnectsSubscribers() {
         try (var subscriber = subscribe(CHANNEL)) {
             duringAnOutage(() -> {
                 open.changes.split(PARENT, CHILD, 8192);
@@ -86,7 +86,7 @@ class KeyspaceNotificationsTest {
 
     /** Nobody can tell any more whether its last events were read. */
     @Test
-    void aDroppedTableDisconnects() {
+    void aDroppedTableDisconnectsSubscribers() {
         try (var subscriber = subscribe(CHANNEL)) {
             var next = open.topology.current().toBuilder().setEpoch(5);
             next.getTablesBuilder(0).setCreatedEpoch(5);
@@ -96,7 +96,7 @@ class KeyspaceNotificationsTest {
     }
 
     @Test
-    void aForcedRecoveryDisconnects() {
+    void aForcedRecoveryDisconnectsSubscribers() {
         try (var subscriber = subscribe(CHANNEL)) {
             open.topology.recover();
             assertThat(subscriber.isClosed()).isTrue();

@@ -198,7 +198,7 @@ class LimitsDifferentialTest {
     }
 
     @Test
-    void anErrorThatRedisHasTooStopsNothing() {
+    void anErrorThatRedisAlsoReturnsDoesNotAbortTheRequest() {
         for (String command : List.of("lpush k a", "incr k", "set k v ex 0", "lset copy 0 a")) {
             check(new Case(command, n -> List.of("set k text"), n -> command, 0), Form.TRANSACTION);
             check(new Case(command, n -> List.of("set k text"), n -> command, 0), Form.SCRIPT);
@@ -206,7 +206,7 @@ class LimitsDifferentialTest {
     }
 
     @Test
-    void aCommandThatCannotBePartOfATransactionRejectsIt() {
+    void aCommandThatIsNotAllowedInATransactionAbortsTheTransaction() {
         node.call("SET", "before", "1");
 
         assertThat(send(node, Form.TRANSACTION, "keys *"))

@@ -110,7 +110,7 @@ class PermissionsTest {
     }
 
     @Test
-    void invalidationsNeedTheSameTokenAndEndWithIt() throws Exception {
+    void invalidationsNeedTheSameTokenAndStopWhenItIsRevoked() throws Exception {
         try (var other = open.client()) {
             other.call("AUTH", WRITER);
             client.call("HELLO", "3", "AUTH", "default", READER);
@@ -178,7 +178,7 @@ class PermissionsTest {
     }
 
     @Test
-    void anExhaustedQuotaStopsScriptsBeforeTheyAreStoredAndCannotBeEvadedInATransaction() {
+    void anExhaustedQuotaStopsScriptsBeforeTheyAreStoredEvenInATransaction() {
         client.call("AUTH", "ops@tiny1", ADMIN);
         client.call("GET", "x".repeat(10_000));
         String exceeded = "-TRYAGAIN requests to the table 'tiny1'";
@@ -288,7 +288,7 @@ class PermissionsTest {
     }
 
     @Test
-    void rolesCountForTheTableThatIsChosen() {
+    void rolesApplyToTheSelectedTable() {
         client.call("AUTH", WRITER);
         assertThat(client.call("SET", "a", "1")).isEqualTo("OK");
         client.call("SELECT", "orders");
@@ -313,7 +313,7 @@ class PermissionsTest {
     }
 
     @Test
-    void aTransactionCannotSlipIntoAnotherTable() {
+    void aTransactionCannotBypassThePermissionsOfAnotherTable() {
         client.call("AUTH", WRITER);
         client.call("MULTI");
         client.call("SELECT", "orders");
@@ -339,7 +339,7 @@ class PermissionsTest {
     }
 
     @Test
-    void revokingAUserClosesItsConnectionsWhateverTheyWaitFor() {
+    void revokingAUserClosesItsConnectionsEvenIfTheyAreBlocked() {
         String token = Tokens.create();
         access.replaceUsers(List.of(user("ann", token, "admin").build()));
         client.call("AUTH", READER);
@@ -429,7 +429,7 @@ class PermissionsTest {
     }
 
     @Test
-    void quotasOfTablesCountHereToo() {
+    void tableQuotasApplyOnTheRedisPort() {
         client.call("AUTH", "ops@small", ADMIN);
         var words = new ArrayList<>(List.of("MGET"));
         for (int i = 0; i < 100; i++) {

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 /** Behavior that the differential tests cannot compare, because their Redis may be older. Replies are those of 7.4.7. */
 class Redis74Test extends RedisNodeFixture {
     @Test
-    void plusReadsTheLastEntryThatExists() {
+    void xreadWithPlusReadsTheLastExistingEntry() {
         expect(send(client, "XADD s 1 a 1", "XADD s 2 a 2", "XADD s 3 a 3"), "1-0", "2-0", "3-0");
         expect(send(client, "XREAD COUNT 5 STREAMS s {s}missing + +"), "[[s, [[3-0, [a, 3]]]]]");
         expect(send(client, "XDEL s 3", "XREAD BLOCK 0 STREAMS s +"), "1", "[[s, [[2-0, [a, 2]]]]]");
@@ -20,7 +20,7 @@ class Redis74Test extends RedisNodeFixture {
     }
 
     @Test
-    void plusWaitsForTheFirstEntry() {
+    void xreadWithPlusWaitsForTheFirstEntry() {
         var reader = connect();
         String id = reader.call("CLIENT", "ID").toString();
         send(reader, "XREAD BLOCK 0 STREAMS s +");

@@ -248,7 +248,7 @@ class RedisServerTest {
     }
 
     @Test
-    void errorsAreThoseOfRedis() {
+    void errorMessagesMatchRedis() {
         assertThat(client.call("NOSUCH", "a b", "c"))
                 .isEqualTo("-ERR unknown command 'NOSUCH', with args beginning with: 'a b' 'c' ");
         assertThat(client.call("GET")).isEqualTo("-ERR wrong number of arguments for 'get' command");
@@ -309,7 +309,7 @@ class RedisServerTest {
     }
 
     @Test
-    void tablesGoByTheirNames() {
+    void tablesAreSelectedByName() {
         open.topology.publish(FakeTopology.of(4, "orders", 4).toBuilder()
                 .mergeFrom(FakeTopology.of(4, "default", 4))
                 .build());
@@ -344,7 +344,7 @@ class RedisServerTest {
     }
 
     @Test
-    void aTransactionThatIsRejectedChoosesNoTable() {
+    void aRejectedTransactionSelectsNoTable() {
         open.topology.publish(FakeTopology.of(4, "orders", 4).toBuilder()
                 .mergeFrom(FakeTopology.of(4, "default", 4))
                 .build());
@@ -358,7 +358,7 @@ class RedisServerTest {
     }
 
     @Test
-    void aTableIsChosenByATransactionOnlyIfItIsDone() {
+    void selectInATransactionTakesEffectOnlyIfTheTransactionCommits() {
         open.topology.publish(FakeTopology.of(4, "orders", 4).toBuilder()
                 .mergeFrom(FakeTopology.of(4, "default", 4))
                 .build());
@@ -385,7 +385,7 @@ class RedisServerTest {
     /** Each reply has 4 MB. */
     @Test
     @Tag("slow")
-    void aClientThatReadsNoRepliesDoesNotFillTheMemoryWithThem() {
+    void aClientThatReadsNoRepliesDoesNotFillTheMemory() {
         for (int i = 0; i < 4_000; i++) {
             open.partitions.putForScans("unread" + i + "x".repeat(1_000));
         }
@@ -534,7 +534,7 @@ class RedisServerTest {
     }
 
     @Test
-    void withAnExternalListenerClientsAreToldTheAddressesOfThePortThatTheyCameThrough() throws Exception {
+    void clientsAreToldTheAddressesOfTheListenerThatTheyConnectedTo() throws Exception {
         int port;
         try (var free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             port = free.getLocalPort();
@@ -616,7 +616,7 @@ class RedisServerTest {
     }
 
     @Test
-    void aSentinelWithoutAMajoritySendsClientsToTheNextOne() {
+    void aSentinelWithoutAMajoritySendsClientsToTheNextSentinel() {
         var topology = withRedisPorts(FakeTopology.of(4, "default", 4), "n1").toBuilder();
         topology.getNodesBuilder(0).setState(NodeState.NODE_STATE_UP);
         topology.getNodesBuilder(1).setState(NodeState.NODE_STATE_UNREACHABLE);

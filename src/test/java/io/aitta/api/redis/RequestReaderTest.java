@@ -18,13 +18,13 @@ class RequestReaderTest {
     private final RequestReader reader = new RequestReader(100, MAX_BYTES);
 
     @Test
-    void requestsAreCutAtTheirEnds() throws ProtocolException {
+    void requestsAreSplitAtTheirBoundaries() throws ProtocolException {
         assertThat(read("*2\r\n$3\r\nGET\r\n$1\r\na\r\n*1\r\n$4\r\nPING\r\n"))
                 .containsExactly(List.of("GET", "a"), List.of("PING"));
     }
 
     @Test
-    void whatIsEmptyIsNoRequest() throws ProtocolException {
+    void emptyLinesAndEmptyArraysAreSkipped() throws ProtocolException {
         assertThat(read("\r\n\n*0\r\n*-10\r\nPING\r\n")).containsExactly(List.of("PING"));
     }
 
@@ -49,7 +49,7 @@ class RequestReaderTest {
                 "set \"arn | unbalanced quotes in request",
                 "set \"a\"b\"rn | unbalanced quotes in request",
             })
-    void garbageIsNamedAsRedisNamesIt(String sent, String error) throws ProtocolException {
+    void malformedInputGetsTheSameErrorAsInRedis(String sent, String error) throws ProtocolException {
         String bytes = sent.replace("rn", "\r\n");
         if (error == null) {
             assertThat(read(bytes)).isEmpty();
@@ -59,7 +59,7 @@ class RequestReaderTest {
     }
 
     @Test
-    void whatNeverEndsIsRejected() {
+    void anOverlongLineIsRejected() {
         assertThatThrownBy(() -> read("a".repeat(70_000))).hasMessageContaining("too big inline request");
         var other = new RequestReader(10, MAX_BYTES);
         other.add(("*" + "1".repeat(70_000)).getBytes(StandardCharsets.ISO_8859_1));
@@ -89,7 +89,7 @@ class RequestReaderTest {
 
     /** The network may split requests at any byte. */
     @Test
-    void anyRequestsComeThroughInAnyChunks() throws ProtocolException {
+    void requestsAreParsedHoweverTheyAreChunked() throws ProtocolException {
         var random = new Random(7);
         for (int round = 0; round < 300; round++) {
             var sent = new ArrayList<List<String>>();
@@ -121,7 +121,7 @@ class RequestReaderTest {
 
     /** Garbage may only lead to a ProtocolException, or to waiting for more bytes. */
     @Test
-    void noBytesBreakIt() {
+    void randomBytesCauseOnlyProtocolErrors() {
         var random = new Random(11);
         String alphabet = "*$\r\n0123-aG\"'\\x \0";
         for (int round = 0; round < 20_000; round++) {

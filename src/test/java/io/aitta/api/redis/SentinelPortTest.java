@@ -75,7 +75,7 @@ class SentinelPortTest {
     }
 
     @Test
-    void allWaysToDetectTheModeSaySentinel() {
+    void allWaysToDetectTheModeReportSentinel() {
         assertThat(sentinel.call("INFO"))
                 .asString()
                 .contains("redis_mode:sentinel", "sentinel_masters:2", "master1:name=mymaster,", "sentinels=2")

@@ -34,7 +34,7 @@ class SilentDifferencesTest extends RedisNodeFixture {
 
     /** The key moves between the first and the last page of the scan. */
     @Test
-    void keysShowsOneStateHoweverManyPagesItReads() {
+    void theKeysCommandShowsOneStateHoweverManyPagesItReads() {
         fill("{t}m", 9_000);
         client.call("SET", "{t}a", "moves");
         var mover = connect();

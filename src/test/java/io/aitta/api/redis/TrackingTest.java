@@ -95,7 +95,7 @@ class TrackingTest extends RedisNodeFixture {
     }
 
     @Test
-    void aResp2ClientGetsThemAsMessages() {
+    void aResp2ClientGetsInvalidationsAsPubSubMessages() {
         var receiver = connect();
         var id = receiver.call("CLIENT", "ID");
         receiver.call("SUBSCRIBE", "__redis__:invalidate");
@@ -111,7 +111,7 @@ class TrackingTest extends RedisNodeFixture {
     }
 
     @Test
-    void expiryInvalidates() {
+    void expiryInvalidatesTrackedKeys() {
         track("");
         // On a busy machine the key may expire before it is read.
         for (int millis = 200; ; millis *= 4) {
@@ -144,7 +144,7 @@ class TrackingTest extends RedisNodeFixture {
     }
 
     @Test
-    void offAndResetForgetTheKeys() {
+    void trackingOffAndResetForgetTheTrackedKeys() {
         track("");
         expect(send(client, "GET a", "CLIENT TRACKING OFF", "CLIENT TRACKING ON"), "null", "OK", "OK");
         expect(send(client, "GET b"), "null");

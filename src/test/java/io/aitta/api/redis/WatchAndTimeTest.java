@@ -64,7 +64,7 @@ class WatchAndTimeTest extends RedisNodeFixture {
     }
 
     @Test
-    void timeComesFromThePartitionUnlessTheClientReadsFromReplicasOrTheUpgradeIsNotFinalized() {
+    void timeComesFromThePartitionExceptAfterReadonlyOrBeforeFinalization() {
         try (var redis = open.client()) {
             open.topology.publish(topology(1));
             open.partitions.writes.clear();

@@ -24,7 +24,7 @@ class CursorTest {
     private static final SlotRange SLOTS = SlotRange.ofBuckets(3, 200);
 
     @Property
-    void a_cursor_leads_where_it_was_made(@ForAll @IntRange(max = 15) int partition, @ForAll byte[] after) {
+    void aCursorSurvivesEncoding(@ForAll @IntRange(max = 15) int partition, @ForAll byte[] after) {
         var cursor = new Cursor(SLOTS, ByteString.copyFrom(after), partition, "n1/12345");
         assertThat(Cursor.decode(cursor.encode(TABLE, PART), TABLE, PART)).isEqualTo(cursor);
         var beginning = new Cursor(SLOTS, null, partition, "");
@@ -32,12 +32,12 @@ class CursorTest {
     }
 
     @Property
-    void bytes_that_are_no_cursor_are_rejected(@ForAll byte[] bytes) {
+    void bytesThatAreNotACursorAreRejected(@ForAll byte[] bytes) {
         rejects(bytes, PART);
     }
 
     @Property
-    void a_cursor_that_was_changed_is_rejected(
+    void aCursorThatWasChangedIsRejected(
             @ForAll @Size(max = 40) byte[] after, @ForAll int position, @ForAll byte other) {
         byte[] bytes = new Cursor(SLOTS, ByteString.copyFrom(after), 3, "n1/12345")
                 .encode(TABLE, PART)
@@ -49,7 +49,7 @@ class CursorTest {
     }
 
     @Property
-    void a_cursor_that_was_cut_off_is_rejected(@ForAll @Size(max = 40) byte[] after, @ForAll int length) {
+    void aTruncatedCursorIsRejected(@ForAll @Size(max = 40) byte[] after, @ForAll int length) {
         byte[] bytes = new Cursor(SLOTS, ByteString.copyFrom(after), 3, "n1/12345")
                 .encode(TABLE, PART)
                 .toByteArray();
@@ -57,7 +57,7 @@ class CursorTest {
     }
 
     @Property(tries = 50)
-    void a_cursor_of_another_range_table_or_partition_is_rejected(@ForAll @IntRange(min = 256) int beyond) {
+    void aCursorOfAnotherRangeTableOrPartitionIsRejected(@ForAll @IntRange(min = 256) int beyond) {
         var cursor = new Cursor(SLOTS, ByteString.copyFromUtf8("k"), 3, "n1/1");
         rejects(cursor.encode(TABLE, PART).toByteArray(), part("k"));
         rejects(cursor.encode(TABLE, PART).toByteArray(), PART.inKeyOrder());

@@ -31,7 +31,7 @@ class KeyBrowserTest {
     }
 
     @Test
-    void pages_lead_through_all_keys_once() {
+    void pagingReturnsEveryKeyOnce() {
         put("user:", 25, "v");
         put("other:", 5, "v");
         var seen = new ArrayList<String>();
@@ -50,7 +50,7 @@ class KeyBrowserTest {
     }
 
     @Test
-    void an_ordered_page_is_full_even_if_one_partition_has_all_keys() {
+    void anOrderedPageIsFullEvenIfOnePartitionHasAllKeys() {
         put("{t}", 70, "v");
         assertThat(page(BrowseKeysRequest.newBuilder()
                                 .setTable("default")
@@ -63,14 +63,14 @@ class KeyBrowserTest {
     }
 
     @Test
-    void a_page_has_a_hundred_keys_at_most() {
+    void aPageHasAHundredKeysAtMost() {
         put("k", 150, "v");
         assertThat(page(BrowseKeysRequest.newBuilder().setTable("default")).getKeysCount())
                 .isEqualTo(100);
     }
 
     @Test
-    void of_a_long_value_the_beginning_is_shown_and_its_size() {
+    void aLongValueIsTruncatedAndShownWithItsSize() {
         put("k", 1, "v".repeat(1_000));
         BrowsedKey key =
                 page(BrowseKeysRequest.newBuilder().setTable("default")).getKeys(0);
@@ -88,7 +88,7 @@ class KeyBrowserTest {
         "default, '', 10, 'AAAA', BAD_CURSOR, after",
         "default, '\\q', 10, '', BAD_RANGE, prefix",
     })
-    void what_is_wrong_is_named(
+    void anInvalidRequestIsRejectedWithItsReason(
             String table, String prefix, int limit, String after, ErrorReason reason, String field) {
         var failure = catchThrowable(() -> page(BrowseKeysRequest.newBuilder()
                 .setTable(table)

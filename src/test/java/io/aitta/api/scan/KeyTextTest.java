@@ -10,19 +10,19 @@ import net.jqwik.api.Property;
 
 class KeyTextTest {
     @Property
-    void what_is_written_is_read_again(@ForAll byte[] bytes) {
+    void anyBytesRoundTrip(@ForAll byte[] bytes) {
         var key = ByteString.copyFrom(bytes);
         assertThat(KeyText.read(KeyText.write(key, 10_000), "prefix")).isEqualTo(key);
     }
 
     @Property
-    void text_too(@ForAll String text) {
+    void anyTextRoundTrips(@ForAll String text) {
         var key = ByteString.copyFromUtf8(text);
         assertThat(KeyText.read(KeyText.write(key, 10_000), "prefix")).isEqualTo(key);
     }
 
     @Example
-    void text_is_shown_as_it_is_and_other_bytes_as_digits() {
+    void textIsShownUnchangedAndOtherBytesAreEscaped() {
         assertThat(KeyText.write(ByteString.copyFromUtf8("käse\\42"), 100)).isEqualTo("käse\\\\42");
         assertThat(KeyText.write(ByteString.copyFrom(new byte[] {0, 'a', -1}), 100))
                 .isEqualTo("\\x00\\x61\\xff");
@@ -30,7 +30,7 @@ class KeyTextTest {
     }
 
     @Example
-    void what_is_cut_short_ends_with_a_whole_character() {
+    void truncatedTextEndsWithAWholeCharacter() {
         assertThat(KeyText.write(ByteString.copyFromUtf8("aä€"), 3)).isEqualTo("aä");
         assertThat(KeyText.write(ByteString.copyFromUtf8("aä€"), 5)).isEqualTo("aä");
         assertThat(KeyText.write(ByteString.copyFromUtf8("aä€"), 6)).isEqualTo("aä€");
@@ -38,7 +38,7 @@ class KeyTextTest {
     }
 
     @Example
-    void a_backslash_that_means_nothing_is_rejected() {
+    void anInvalidEscapeSequenceIsRejected() {
         for (String wrong : new String[] {"\\", "a\\n", "\\x4", "\\xg0"}) {
             assertThatThrownBy(() -> KeyText.read(wrong, "prefix")).hasMessageContaining("x and two hex digits");
         }

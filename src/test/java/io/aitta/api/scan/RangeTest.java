@@ -52,7 +52,7 @@ class RangeTest {
     }
 
     @Test
-    void a_removal_goes_to_every_partition_with_the_same_stamp() {
+    void aRemovalGoesToEveryPartitionWithTheSameStamp() {
         var response = kv.deleteRange(removal("a/")
                 .setHeader(RequestHeader.newBuilder()
                         .setSession(Session.newBuilder()
@@ -78,7 +78,7 @@ class RangeTest {
     }
 
     @Test
-    void a_flush_removes_everything() {
+    void aFlushRemovesEverything() {
         kv.flush(FlushRequest.newBuilder().setTable("default").build());
         assertThat(open.partitions.writes).hasSize(16).allSatisfy(write -> assertThat(
                         write.operation().getDeleteRange().getSerializedSize())
@@ -86,13 +86,13 @@ class RangeTest {
     }
 
     @Test
-    void a_prefix_that_contains_a_hash_tag_concerns_one_partition() {
+    void aPrefixThatContainsAHashTagConcernsOnePartition() {
         kv.deleteRange(removal("{42}:").build());
         assertThat(open.partitions.writes).hasSize(1);
     }
 
     @Test
-    void a_removal_needs_a_range() {
+    void aRemovalNeedsARange() {
         rejected(() -> kv.deleteRange(
                         DeleteRangeRequest.newBuilder().setTable("default").build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_RANGE")
@@ -104,7 +104,7 @@ class RangeTest {
     }
 
     @Test
-    void what_all_partitions_reject_has_not_happened() {
+    void aRemovalThatAllPartitionsRejectIsReportedAsNotApplied() {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(NO_QUORUM);
         rejected(() -> kv.deleteRange(removal("a").build()))
                 .with(Code.UNAVAILABLE, "NO_QUORUM")
@@ -113,7 +113,7 @@ class RangeTest {
     }
 
     @Test
-    void what_some_partitions_reject_has_happened_in_part_and_is_unknown() {
+    void aRemovalThatOnlySomePartitionsRejectHasAnUnknownOutcome() {
         open.partitions.onWrite = (partition, operation) ->
                 CompletableFuture.completedFuture(partition.partition() == 5 ? NO_QUORUM : DONE);
         rejected(() -> kv.deleteRange(removal("a").build()))
@@ -122,7 +122,7 @@ class RangeTest {
     }
 
     @Test
-    void an_unknown_outcome_in_one_partition_makes_the_whole_unknown() {
+    void anUnknownOutcomeInOnePartitionMakesTheWholeOutcomeUnknown() {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
                 partition.partition() == 7 ? new WriteReply.Unknown("node n2 was lost") : NO_QUORUM);
         rejected(() -> kv.flush(FlushRequest.newBuilder().setTable("default").build()))
@@ -131,7 +131,7 @@ class RangeTest {
     }
 
     @Test
-    void what_a_session_can_never_do_is_not_to_be_sent_again_as_it_is() {
+    void aReusedSessionIsReportedAsAnErrorThatNeedsANewSession() {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
                 switch (partition.partition()) {
                     case 2 -> new WriteReply.Unknown("node n2 was lost");
@@ -156,7 +156,7 @@ class RangeTest {
 
     /** Clients begin their next session then. */
     @Test
-    void when_one_partition_has_forgotten_the_session_the_error_has_the_earliest_new_one() {
+    void aSessionThatExpiredInOnePartitionIsReportedWithTheEarliestValidStart() {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
                 partition.partition() == 5 ? rejectedWhenApplied(ErrorReason.SESSION_EXPIRED) : DONE);
         var rejection = rejected(() -> kv.deleteRange(removal("a").build())).with(Code.UNKNOWN, "OUTCOME_UNKNOWN");
@@ -177,7 +177,7 @@ class RangeTest {
     }
 
     @Test
-    void counts_are_summed_over_partitions() {
+    void countsAreSummedOverPartitions() {
         for (int i = 0; i < 50; i++) {
             open.partitions.scans.put((i < 20 ? "a" : "b") + i, "v");
         }
@@ -197,7 +197,7 @@ class RangeTest {
     }
 
     @Test
-    void a_count_needs_all_partitions() {
+    void aCountNeedsAllPartitions() {
         open.partitions.scans.onCount = partition ->
                 partition.partition() == 3 ? new Rejection(ErrorReason.NO_QUORUM, "only a minority") : null;
         rejected(() -> kv.count(CountRequest.newBuilder().setTable("default").build()))

@@ -39,7 +39,7 @@ class ScanTest {
     }
 
     @Test
-    void a_stream_gives_every_key_once_partition_after_partition_in_their_order() {
+    void aStreamReturnsEveryKeyOnceInPartitionOrder() {
         var keys = put("k", 200);
         var got = stream(whole().build());
         assertThat(got).hasSize(200);
@@ -51,7 +51,7 @@ class ScanTest {
     }
 
     @Test
-    void pages_give_what_a_stream_gives_and_the_last_has_no_cursor() {
+    void pagesReturnTheSameKeysAsAStream() {
         var keys = put("k", 100);
         var seen = new ArrayList<String>();
         ByteString cursor = ByteString.EMPTY;
@@ -69,7 +69,7 @@ class ScanTest {
     }
 
     @Test
-    void a_page_may_span_partitions_and_has_the_position_of_each() {
+    void aPageMaySpanPartitionsAndHasThePositionOfEach() {
         put("k", 50);
         var page = kv.scanPage(whole().build());
         assertThat(page.getEntriesCount()).isEqualTo(50);
@@ -82,7 +82,7 @@ class ScanTest {
     }
 
     @Test
-    void an_ordered_stream_merges_the_partitions_into_small_pages_and_keeps_no_snapshot() {
+    void anOrderedStreamMergesThePartitionsIntoSmallPagesAndKeepsNoSnapshot() {
         var keys = put("k", 60);
         keys.forEach(key -> scans.put(key, new Value(new byte[key.endsWith("7") ? 10 : 50_000], 1, 0)));
         var seen = new ArrayList<String>();
@@ -95,7 +95,7 @@ class ScanTest {
     }
 
     @Test
-    void a_limit_is_kept_over_all_pages_of_a_stream() {
+    void aLimitIsKeptOverAllPagesOfAStream() {
         put("k", 100);
         assertThat(stream(whole().setLimit(33).build())).hasSize(33);
         assertThat(stream(whole().setLimit(1_000).build())).hasSize(100);
@@ -103,7 +103,7 @@ class ScanTest {
     }
 
     @Test
-    void prefix_tag_and_bounds_select_keys() {
+    void prefixTagAndBoundsSelectKeys() {
         put("a/", 20);
         put("b/", 20);
         scans.put("{42}:name", "x");
@@ -127,7 +127,7 @@ class ScanTest {
     }
 
     @Test
-    void ranges_in_which_no_key_can_be_are_rejected() {
+    void rangesThatCanContainNoKeyAreRejected() {
         badRange(
                 KeyRange.newBuilder().setStart(utf8("b")).setEnd(utf8("a")),
                 "range.end",
@@ -147,7 +147,7 @@ class ScanTest {
     }
 
     @Test
-    void keys_only_omits_values_but_returns_times_to_live() {
+    void keysOnlyOmitsValuesButReturnsTimesToLive() {
         scans.put("a", new Value(new byte[] {1}, 5, System.currentTimeMillis() + 60_000));
         var full = kv.scanPage(whole().build()).getEntries(0);
         assertThat(full.getRemainingMillis()).isBetween(1L, 60_000L);
@@ -158,7 +158,7 @@ class ScanTest {
     }
 
     @Test
-    void a_scan_reads_one_snapshot_of_a_partition_while_writes_continue() {
+    void aScanReadsOneSnapshotOfAPartitionWhileWritesContinue() {
         scans.put("{t}1", "old");
         scans.put("{t}2", "old");
         scans.put("{t}3", "old");
@@ -174,7 +174,7 @@ class ScanTest {
     }
 
     @Test
-    void a_lost_snapshot_is_reported_unless_a_later_one_is_acceptable() {
+    void aLostSnapshotIsReportedUnlessALaterSnapshotIsAcceptable() {
         scans.put("{t}1", "old");
         scans.put("{t}2", "old");
         var first = kv.scanPage(tagged("t").setLimit(1).build());
@@ -188,7 +188,7 @@ class ScanTest {
     }
 
     @Test
-    void a_cursor_belongs_to_one_table_and_one_range() {
+    void aCursorBelongsToOneTableAndOneRange() {
         put("k", 40);
         ByteString cursor = kv.scanPage(whole().setLimit(3).build()).getCursor();
         rejected(() -> kv.scanPage(tagged("t").setCursor(cursor).build()))
@@ -207,7 +207,7 @@ class ScanTest {
     }
 
     @Test
-    void keys_found_before_an_error_are_returned_and_the_error_comes_with_the_next_page() {
+    void keysFoundBeforeAnErrorAreReturnedAndTheNextPageFails() {
         put("k", 64);
         scans.onScan = ask ->
                 ask.partition().partition() == 5 ? new Rejection(ErrorReason.NO_QUORUM, "only a minority") : null;
@@ -222,7 +222,7 @@ class ScanTest {
     }
 
     @Test
-    void nothing_is_read_ahead_for_a_client_that_does_not_read() {
+    void nothingIsReadAheadForAClientThatDoesNotRead() {
         var value = new byte[400_000];
         for (int i = 0; i < 400; i++) {
             scans.put("{big}" + i, new Value(value, 1, 0));
@@ -244,7 +244,7 @@ class ScanTest {
     }
 
     @Test
-    void the_snapshot_of_a_disconnected_client_is_released() {
+    void theSnapshotOfADisconnectedClientIsReleased() {
         var value = new byte[400_000];
         for (int i = 0; i < 400; i++) {
             scans.put("{big}" + i, new Value(value, 1, 0));
@@ -258,7 +258,7 @@ class ScanTest {
     }
 
     @Test
-    void a_closing_port_terminates_scan_streams() throws Exception {
+    void aClosingPortTerminatesScanStreams() throws Exception {
         var value = new byte[400_000];
         for (int i = 0; i < 400; i++) {
             scans.put("{big}" + i, new Value(value, 1, 0));
@@ -274,7 +274,7 @@ class ScanTest {
     }
 
     @Test
-    void a_stream_reports_an_unknown_table_too() {
+    void aStreamReportsAnUnknownTableToo() {
         rejected(() -> stream(ScanRequest.newBuilder().setTable("nope").build()))
                 .with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
     }

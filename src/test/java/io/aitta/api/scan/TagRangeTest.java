@@ -92,7 +92,7 @@ class TagRangeTest {
     }
 
     @Test
-    void prefixAndBoundsNarrowIt() {
+    void prefixAndBoundsNarrowTheRemoval() {
         for (var key : List.of("a{42}", "b{42}1", "b{42}2", "c{42}", "d{42}")) {
             set(key, "v");
         }
@@ -112,7 +112,7 @@ class TagRangeTest {
     }
 
     @Test
-    void aKeyThatWasWrittenMeanwhileStays() {
+    void aKeyWrittenDuringTheRemovalIsKept() {
         for (int i = 0; i < 5; i++) {
             set("{42}" + i, "old");
         }
@@ -128,7 +128,7 @@ class TagRangeTest {
     }
 
     @Test
-    void itsWritesTakeNoPlaceInTheSession() {
+    void theWritesOfARemovalDoNotUseTheSession() {
         set("{42}", "v");
         var session = Session.newBuilder()
                 .setClientId(ByteString.copyFrom(new byte[16]))
@@ -141,7 +141,7 @@ class TagRangeTest {
     }
 
     @Test
-    void itsWritesAreAcknowledgedAsAskedFor() {
+    void theWritesOfARemovalUseTheRequestedAcknowledgement() {
         set("{42}", "v");
         removed(tagged(KeyRange.newBuilder())
                 .setHeader(RequestHeader.newBuilder()
@@ -151,7 +151,7 @@ class TagRangeTest {
     }
 
     @Test
-    void whatWasRejectedBeforeAnythingWasRemovedHasNotHappened() {
+    void aRemovalThatIsRejectedBeforeAnyKeyWasRemovedIsReportedAsNotApplied() {
         set("{42}", "v");
         partitions.scans.onScan = ask -> new Rejection(ErrorReason.NO_QUORUM, "only a minority");
         assertThat(problem(tagged(KeyRange.newBuilder()), in(20)).reason()).isEqualTo(ErrorReason.NO_QUORUM);
@@ -221,7 +221,7 @@ class TagRangeTest {
      * them if the removal fails. No other key changes.
      */
     @Property(tries = 300)
-    void whateverHappensMeanwhileOnlyWhatWasInTheSnapshotIsRemoved(@ForAll long seed) {
+    void onlyKeysOfTheSnapshotAreRemovedDespiteConcurrentWritesAndFailures(@ForAll long seed) {
         var run = new TagRangeTest();
         var random = new Random(seed);
         for (int i = 0; i < 30; i++) {
@@ -299,7 +299,7 @@ class TagRangeTest {
     }
 
     @Test
-    void countsAreMadeAtTheLevelOfTheRead() {
+    void countsUseTheRequestedReadLevel() {
         counted(count().setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
                 .setMaxStalenessMillis(5));
         assertThat(partitions.scans.asked).singleElement().satisfies(ask -> assertThat(ask.level())
@@ -307,7 +307,7 @@ class TagRangeTest {
     }
 
     @Test
-    void aCountThatCannotBeReadToItsEndIsNoCount() {
+    void aCountFailsIfItsSnapshotIsLostMidway() {
         for (int i = 0; i < 10; i++) {
             set("{42}" + i, "value");
         }

@@ -133,7 +133,7 @@ class BackupServiceTest {
     }
 
     @Test
-    void aFullReadIsEveryKeyOfOneStronglyConsistentSnapshot() {
+    void aFullReadReturnsEveryKeyOfOneStronglyConsistentSnapshot() {
         var keys = put(50);
         scans.put(keys.get(4), new Value(new byte[] {1}, 9, 12_345));
         scans.pageRows = 7;
@@ -154,7 +154,7 @@ class BackupServiceTest {
     }
 
     @Test
-    void anEmptyPartitionIsABeginAndAnEnd() {
+    void anEmptyPartitionYieldsOnlyABeginAndAnEndEvent() {
         var records = read(Optional.empty());
         assertThat(events(records)).isEmpty();
         assertThat(isWhole(records)).isTrue();
@@ -225,7 +225,7 @@ class BackupServiceTest {
     }
 
     @Test
-    void ifChangesAreRemovedDuringTheReadTheClientMustBeginAgain() {
+    void theClientMustRestartIfChangesAreTrimmedDuringTheRead() {
         change(1, 7);
         scans.forgetsAfterFirstPage = true;
         assertThatThrownBy(() -> read(Optional.of(position(4, 2))))
@@ -243,14 +243,14 @@ class BackupServiceTest {
     }
 
     @Test
-    void afterAForcedRecoveryDuringTheReadTheClientMustBeginAgain() {
+    void theClientMustRestartAfterAForcedRecoveryDuringTheRead() {
         change(1, 7);
         scans.termsAfterFirstPage = 1_000_000_000L;
         assertThatThrownBy(() -> read(Optional.of(position(4, 2)))).hasMessageContaining("FAILED_PRECONDITION");
     }
 
     @Test
-    void aPositionOfAnotherHistoryIsOfNoUse() {
+    void aPositionOfAnotherHistoryCausesAFullRead() {
         put(3);
         change(1, 7);
         assertThat(isWhole(read(Optional.of(position(4, 2))))).isFalse();
@@ -277,7 +277,7 @@ class BackupServiceTest {
     }
 
     @Test
-    void whatTheServerCannotDoItRejects() {
+    void aReadOfAnUnknownOrUnavailablePartitionIsRejected() {
         var stub = BackupGrpc.newBlockingStub(open.channel);
         rejected(() -> stub.readPartition(ReadPartitionRequest.newBuilder()
                                 .setTable("nope")

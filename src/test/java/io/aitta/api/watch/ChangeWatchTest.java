@@ -56,7 +56,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void a_watch_of_a_table_confirms_its_start_and_then_sends_every_change() {
+    void aWatchOfATableConfirmsItsStartAndThenSendsEveryChange() {
         set("before", "x");
         var watcher = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
         watcher.stands();
@@ -79,7 +79,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void a_watch_of_a_key_or_of_a_whole_tag_looks_at_one_partition_only() {
+    void aWatchOfAKeyOrOfAWholeTagReadsOnlyOnePartition() {
         var key = watch(WatchRequest.newBuilder().setKey(ByteString.copyFromUtf8("a")), Integer.MAX_VALUE);
         Eventually.holds(() -> assertThat(open.changes.watched()).containsExactly(partitionOf("a")));
         set("a", "1");
@@ -100,7 +100,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void every_kind_of_change_is_sent_with_its_details() {
+    void everyKindOfChangeIsSentWithItsDetails() {
         var watcher = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
         watcher.stands();
         open.changes.apply(
@@ -137,7 +137,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void a_token_resumes_after_everything_that_was_sent_with_it() {
+    void aTokenResumesAfterEverythingThatWasSentWithIt() {
         var first = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
         first.stands();
         for (int i = 0; i < 20; i++) {
@@ -162,7 +162,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void a_token_too_old_is_rejected_with_the_oldest_that_is_accepted() throws Exception {
+    void anExpiredTokenIsRejectedWithTheOldestValidToken() throws Exception {
         var first = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
         first.stands();
         for (int i = 0; i < 10; i++) {
@@ -183,7 +183,7 @@ class ChangeWatchTest {
 
     /** The log continues at a lower index, so the watch would skip new entries. */
     @Test
-    void a_forced_recovery_ends_watches_and_their_tokens() {
+    void aForcedRecoveryEndsWatchesAndTheirTokens() {
         var running = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
         running.stands();
         open.topology.recover();
@@ -202,7 +202,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void a_consumer_that_falls_behind_the_retention_gets_an_error() {
+    void aConsumerThatFallsBehindTheRetentionGetsAnError() {
         var slow = watch(WatchRequest.newBuilder(), 1);
         slow.stands();
         var large = ByteString.copyFrom(new byte[100_000]);
@@ -220,7 +220,7 @@ class ChangeWatchTest {
 
     @Test
     @Tag("slow")
-    void a_slow_consumer_is_not_read_for_and_holds_nobody_back() {
+    void aSlowConsumerGetsBackpressureAndDelaysNoOtherConsumer() {
         var slow = watch(WatchRequest.newBuilder(), 1);
         var quick = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
         slow.stands();
@@ -250,7 +250,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void an_entry_larger_than_a_response_comes_in_parts_with_the_token_after_the_last() {
+    void anEntryLargerThanAResponseIsSentInPartsWithTheTokenLast() {
         var watcher = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
         watcher.stands();
         var changes = new Change[40];
@@ -273,7 +273,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void what_cannot_be_watched_is_rejected() {
+    void anInvalidWatchRequestIsRejected() {
         rejected(WatchRequest.newBuilder().setTable("nope"), Code.NOT_FOUND, "TABLE_NOT_FOUND");
         rejected(WatchRequest.newBuilder().setKey(ByteString.EMPTY), Code.INVALID_ARGUMENT, "EMPTY_KEY");
         rejected(
@@ -302,7 +302,7 @@ class ChangeWatchTest {
 
     /** The other cluster may never reach the log indexes of the token, and the watch would stay silent forever. */
     @Test
-    void a_token_of_another_cluster_is_rejected() {
+    void aTokenOfAnotherClusterIsRejected() {
         var watcher = watch(WatchRequest.newBuilder(), 1);
         watcher.stands();
         open.topology.publish(
@@ -312,7 +312,7 @@ class ChangeWatchTest {
 
     /** The table was recreated while this node was down, and other nodes can resume the watch. */
     @Test
-    void a_token_of_a_table_that_this_node_does_not_know_yet_is_to_be_tried_again() {
+    void aTokenOfATableThatThisNodeDoesNotKnowYetGetsARetryableError() {
         var old = open.topology.current();
         var now = old.toBuilder().setEpoch(old.getEpoch() + 1);
         now.getTablesBuilder(0).setCreatedEpoch(now.getEpoch());
@@ -328,7 +328,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void a_dropped_table_closes_the_watch_and_a_lost_partition_is_retryable() {
+    void aDroppedTableClosesTheWatchAndALostPartitionIsRetryable() {
         var watcher = watch(WatchRequest.newBuilder(), 10);
         watcher.stands();
         Eventually.holds(() -> assertThat(open.changes.waiting()).isEqualTo(PARTITIONS));
@@ -347,7 +347,7 @@ class ChangeWatchTest {
 
     /** The key "a" has slot 15495, which moves from partition 15 to 16 and then to 17. */
     @Test
-    void watches_and_tokens_follow_splits_that_the_node_has_not_heard_of() {
+    void watchesAndTokensFollowSplitsThatTheNodeHasNotHeardOf() {
         var ofKey = WatchRequest.newBuilder().setKey(utf8("a"));
         var table = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
         table.stands();
@@ -378,7 +378,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void a_watch_starts_while_the_topology_and_the_logs_disagree() {
+    void aWatchStartsWhileTheTopologyAndTheLogsDisagree() {
         open.topology.splitAt(15, 15_424);
         open.changes.owns(partition(15), SlotRange.evenPart(15, PARTITIONS));
         open.changes.split(partition(0), partition(17), 512);
@@ -396,7 +396,7 @@ class ChangeWatchTest {
     }
 
     @Test
-    void the_oldest_token_includes_a_child_whose_split_entry_was_purged() {
+    void theOldestTokenIncludesAChildWhoseSplitEntryWasPurged() {
         var first = watch(WatchRequest.newBuilder(), 1);
         first.stands();
         open.changes.split(partition(15), partition(16), 15_424);

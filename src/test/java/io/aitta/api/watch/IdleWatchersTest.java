@@ -35,7 +35,7 @@ class IdleWatchersTest {
     private final AtomicReference<Throwable> failure = new AtomicReference<>();
 
     @Test
-    void quiet_watches_take_little_memory_and_no_threads_and_hear_of_the_next_change() throws Exception {
+    void idleWatchesTakeLittleMemoryAndNoThreads() throws Exception {
         var limits = new LimitSettings(1024, 524_288, 100, 1 << 20, 4096, 128 << 20, STREAMS, 2, 6);
         try (var open = new OpenServer(OpenServer.GRPC, limits)) {
             List<ManagedChannel> channels = new ArrayList<>();

@@ -37,7 +37,7 @@ class WatchTest {
     }
 
     @Test
-    void a_watcher_sees_the_topology_now_and_every_change_of_it() {
+    void aWatcherSeesTheCurrentTopologyAndEveryChange() {
         var watcher = watch(0, Integer.MAX_VALUE);
         Eventually.holds(() -> assertThat(watcher.epochs()).containsExactly(3L));
         open.topology.publish(FakeTopology.of(4, "default", 16));
@@ -54,7 +54,7 @@ class WatchTest {
     }
 
     @Test
-    void a_watcher_that_knows_the_epoch_gets_nothing_until_a_change() {
+    void aWatcherThatKnowsTheEpochGetsNothingUntilAChange() {
         var watcher = watch(3, Integer.MAX_VALUE);
         Eventually.holds(() -> assertThat(open.topology.listeners).hasSize(1));
         open.topology.publish(FakeTopology.of(4, "default", 16));
@@ -62,7 +62,7 @@ class WatchTest {
     }
 
     @Test
-    void a_slow_watcher_is_sent_the_newest_and_not_all_it_missed() {
+    void aSlowWatcherGetsOnlyTheNewestTopology() {
         var watcher = watch(0, 1);
         Eventually.holds(() -> assertThat(watcher.epochs()).containsExactly(3L));
         // The topologies are so large that the connection's window and buffers hold only a few of them.
@@ -75,7 +75,7 @@ class WatchTest {
     }
 
     @Test
-    void a_watcher_of_diffs_gets_the_full_topology_once_and_then_the_changes() {
+    void aWatcherOfDiffsGetsTheFullTopologyOnceAndThenTheChanges() {
         var watcher = watch(0, Integer.MAX_VALUE, true);
         Eventually.holds(() -> assertThat(watcher.epochs()).containsExactly(3L));
         assertThat(watcher.seen.get(0)).isEqualTo(open.topology.current());
@@ -92,7 +92,7 @@ class WatchTest {
     }
 
     @Test
-    void a_slow_watcher_of_differences_is_sent_them_merged_and_lacks_none() {
+    void aSlowWatcherOfDiffsGetsThemMergedWithoutLoss() {
         var watcher = watch(0, 1, true);
         Eventually.holds(() -> assertThat(watcher.epochs()).containsExactly(3L));
         Topology topology = open.topology.current();
@@ -120,7 +120,7 @@ class WatchTest {
     /** Measures the time from a topology change on the node to the listener of a client, with 10,000 partitions. */
     @Test
     @Tag("slow")
-    void a_change_is_pushed_to_clients_at_once() throws Exception {
+    void aChangeIsPushedToClientsAtOnce() throws Exception {
         var large = FakeTopology.of(4, "default", 250).toBuilder();
         for (int i = 1; i < 40; i++) {
             var other = FakeTopology.of(4, "t" + i, 250);
@@ -156,7 +156,7 @@ class WatchTest {
     }
 
     @Test
-    void clients_learn_of_an_unreachable_node_without_a_new_epoch() throws Exception {
+    void clientsLearnOfAnUnreachableNodeWithoutANewEpoch() throws Exception {
         var topology = FakeTopology.of(4, "default", 1).toBuilder();
         open.topology.publish(topology.build());
         var seen = new LinkedBlockingQueue<Topology>();
@@ -179,7 +179,7 @@ class WatchTest {
     }
 
     @Test
-    void a_watcher_that_goes_away_is_forgotten() {
+    void aDisconnectedWatcherIsRemoved() {
         var watcher = watch(0, 1);
         Eventually.holds(() -> assertThat(watcher.epochs()).hasSize(1));
         watcher.cancel();
@@ -187,7 +187,7 @@ class WatchTest {
     }
 
     @Test
-    void watchers_above_the_limit_are_rejected_until_capacity_is_free() {
+    void watchersAboveTheLimitAreRejectedUntilCapacityIsFree() {
         var first = watch(0, 1);
         var second = watch(0, 1);
         Eventually.holds(() -> assertThat(open.topology.listeners).hasSize(2));
@@ -205,7 +205,7 @@ class WatchTest {
     }
 
     @Test
-    void a_closing_port_sends_watchers_elsewhere() throws Exception {
+    void aClosingPortTellsWatchersToUseAnotherNode() throws Exception {
         var watcher = watch(0, 1);
         Eventually.holds(() -> assertThat(watcher.epochs()).hasSize(1));
         open.server.close(Duration.ofSeconds(20)).toCompletableFuture().get(10, TimeUnit.SECONDS);
@@ -215,7 +215,7 @@ class WatchTest {
     }
 
     @Test
-    void health_is_what_the_node_says() {
+    void theHealthServiceReportsTheHealthOfTheNode() {
         var health = HealthGrpc.newBlockingStub(open.channel);
         for (String service : List.of("", "aitta.v1.Kv", "aitta.v1.Admin")) {
             var request = HealthCheckRequest.newBuilder().setService(service).build();
@@ -230,7 +230,7 @@ class WatchTest {
     }
 
     @Test
-    void a_watcher_of_health_hears_of_changes_only() {
+    void aHealthWatcherIsNotifiedOnlyOfChanges() {
         var watcher = new StreamReader<HealthCheckResponse>(Integer.MAX_VALUE);
         HealthGrpc.newStub(open.channel).watch(HealthCheckRequest.getDefaultInstance(), watcher);
         Eventually.holds(() -> assertThat(watcher.seen).hasSize(1));
@@ -241,7 +241,7 @@ class WatchTest {
     }
 
     @Test
-    void a_watcher_of_an_unknown_service_is_kept() {
+    void aWatcherOfAnUnknownServiceIsKept() {
         var watcher = new StreamReader<HealthCheckResponse>(Integer.MAX_VALUE);
         HealthGrpc.newStub(open.channel)
                 .watch(HealthCheckRequest.newBuilder().setService("nope").build(), watcher);

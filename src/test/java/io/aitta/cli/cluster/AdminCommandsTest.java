@@ -143,7 +143,7 @@ class AdminCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void replicasComeAndGo() throws Exception {
+    void replicasCanBeAddedAndRemoved() throws Exception {
         shell.run("add-replica", "users", "3", "n2").prints("move 7 begun: users/3 +n2, epoch 2\n");
         shell.run("add-replica", "users", "3", "n2", "--learner")
                 .prints("move 7 begun: users/3 +n2 (learner), epoch 2\n");
@@ -170,7 +170,7 @@ class AdminCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aTransferThatTakesTooLongSaysSo() throws Exception {
+    void aTransferThatTakesTooLongIsReported() throws Exception {
         shell.run("transfer-primary", "users", "3", "n2").prints("node n2 is primary of users/3, epoch 2\n");
         proxy.stub(
                 TransferPrimaryRequest.class,
@@ -213,7 +213,7 @@ class AdminCommandsTest extends SingleNodeFixture {
                 "meta add n9",
                 "meta remove n9"
             })
-    void whatDoesNotExistIsExitCode1AndWhatIsRejectedIs3(String line) {
+    void notFoundExitsWith1AndARejectionExitsWith3(String line) {
         proxy.rejectNext(Status.Code.NOT_FOUND, "NODE_NOT_FOUND", "there is no such thing");
         var missing = shell.runLine(line);
         missing.fails(1, ": there is no such thing (NODE_NOT_FOUND)\n");
@@ -263,7 +263,7 @@ class AdminCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void waitingTimesOutAndSaysWhatIsMissing() {
+    void aWaitThatTimesOutReportsTheRemainingWork() {
         proxy.stub(DescribeNodeRequest.class, drained(2));
         shell.run("node", "drain", "n2", "--wait", "--within", "100ms")
                 .fails(1, "not done within 100ms, but the work continues: 2 replicas of node n2 are left\n");
@@ -272,7 +272,7 @@ class AdminCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aDrainThatCannotCompleteSaysWhyWhileItIsWaitedFor() throws Exception {
+    void waitingForADrainThatCannotCompleteShowsTheReason() throws Exception {
         String why = "2 replicas have nowhere to go: add a node";
         proxy.stub(
                 DescribeNodeRequest.class,
@@ -324,7 +324,7 @@ class AdminCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aMoveThatFailsIsAFailure() {
+    void aFailedMoveFailsTheCommand() {
         proxy.stub(
                 ListMigrationsRequest.class,
                 moves(move(7, "n1", "n2", MigrationPhase.MIGRATION_PHASE_FAILED, 100)
@@ -337,7 +337,7 @@ class AdminCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aBalanceIsPrintedBeforeItIsDoneAndWaitedForUntilThereIsNothingToMove() throws Exception {
+    void aRebalancePrintsItsPlanAndWaitsUntilNothingIsLeftToMove() throws Exception {
         var plan = RebalanceResponse.newBuilder()
                 .setEpoch(50)
                 .setPrimariesToTransfer(1)
@@ -401,7 +401,7 @@ class AdminCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aForcedRemovalFirstShowsWhatWouldBeLost() throws Exception {
+    void aForcedRemovalFirstShowsTheDataThatWouldBeLost() throws Exception {
         scriptLoss();
         String loss = "; 12 replicas will be copied to other nodes; WITHOUT A MAJORITY: users/3;"
                 + " LOST, with all their data: cache/0\n";

@@ -50,7 +50,7 @@ class BenchCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void aRunInJsonHasTheSameNumbersForPrograms() throws Exception {
+    void aRunInJsonReportsTheSameNumbers() throws Exception {
         var result = shell.runLine("-o json bench --workload f --target 200 --transport unary" + BRIEF);
         assertThat(result.status()).isZero();
         var json = new ObjectMapper().readTree(result.out());
@@ -71,7 +71,7 @@ class BenchCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void readsLoadTheKeysFirstUnlessToldNotTo() throws Exception {
+    void aReadWorkloadLoadsTheKeysFirstUnlessThatIsDisabled() throws Exception {
         proxied.runLine("bench --workload read" + BRIEF);
         assertThat(keysWritten()).isEqualTo(50);
         proxied.runLine("bench --workload read --no-load --consistency eventual" + BRIEF);
@@ -95,7 +95,7 @@ class BenchCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void aBatchIsOneRequestOnlyIfThatIsAskedFor() {
+    void aBatchIsSentAsOneRequestOnlyWithMulti() {
         proxied.runLine("bench --workload write --batch 8" + BRIEF);
         assertThat(proxy.received(MultiSetRequest.class)).isEmpty();
         proxied.runLine("bench --workload write --batch 8 --multi" + BRIEF);
@@ -126,7 +126,7 @@ class BenchCommandTest extends SingleNodeFixture {
 
     /** At a prompt, the second Ctrl-C interrupts the thread that runs the command. */
     @Test
-    void anInterruptWhileKeysAreLoadedIsNoDefect() {
+    void anInterruptWhileKeysAreLoadedIsNotAnInternalError() {
         var caller = new AtomicReference<>(Thread.currentThread());
         proxy.stub(SetRequest.class, request -> {
             Optional.ofNullable(caller.getAndSet(null)).ifPresent(Thread::interrupt);

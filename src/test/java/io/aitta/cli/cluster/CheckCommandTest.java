@@ -54,7 +54,7 @@ class CheckCommandTest extends SingleNodeFixture {
     private final Shell shell = new Shell(proxy.endpoints());
 
     @Test
-    void aHealthyClusterIsOneLineAndExitsWithZero() throws Exception {
+    void aHealthyClusterPrintsOneLineAndExitsWithZero() throws Exception {
         proxy.stub(CheckClusterRequest.class, HEALTHY);
         var result = shell.run("check");
         result.prints("healthy: 1 nodes, 2 partitions, 6 replicas, epoch 50\n");
@@ -85,7 +85,7 @@ class CheckCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatIsFoundIsListedTheWorstFirst() throws Exception {
+    void findingsAreListedWorstFirst() throws Exception {
         proxy.stub(
                 CheckClusterRequest.class,
                 HEALTHY.toBuilder()

@@ -128,7 +128,7 @@ class InfoCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatIsNamedIsAskedFor() {
+    void theTableAndNodeOptionsAreSentInTheRequest() {
         proxy.stub(GetInfoRequest.class, request -> {
             assertThat(request.getTable()).isEqualTo("users");
             assertThat(request.getNode()).isEqualTo("n2");

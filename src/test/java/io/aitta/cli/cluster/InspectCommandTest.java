@@ -127,7 +127,7 @@ class InspectCommandTest {
     }
 
     @Test
-    void entriesAreShownWithWhatTheyDo() throws Exception {
+    void entriesAreShownWithTheirEffects() throws Exception {
         var dump =
                 binlog("--partition", "users/0", "--from", "3", "--limit", "2").out();
         assertThat(dump)
@@ -200,14 +200,14 @@ class InspectCommandTest {
     }
 
     @Test
-    void aLogThatLacksWhatTheStoreHasAppliedIsFound() {
+    void aLogThatLacksAppliedEntriesIsDetected() {
         OfflineJournal.remove(journal, ID, 7);
         assertThat(binlog().out())
                 .contains("corrupt: users@3/0, binlog: the store has applied entry 5, and the log ends at 4");
     }
 
     @Test
-    void aCorruptFileIsNamedAndNotAStackTrace() throws Exception {
+    void aCorruptFileIsNamedWithoutAStackTrace() throws Exception {
         try (var file = FileChannel.open(journal.resolve("journal.mv.db"), StandardOpenOption.WRITE)) {
             file.truncate(file.size() * 2 / 3);
         }
@@ -246,7 +246,7 @@ class InspectCommandTest {
     }
 
     @Test
-    void aDirectoryThatHasNothingToLookAtIsBadInput() throws Exception {
+    void aDirectoryWithNothingToInspectIsBadInput() throws Exception {
         Path empty = Files.createDirectory(dir.resolve("empty"));
         assertThat(shell.run("inspect", "binlog", empty.toString()).err()).contains("PostgreSQL");
         assertThat(shell.run("inspect", "store", empty.toString()).status()).isEqualTo(2);

@@ -75,7 +75,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void nodesFitTheTerminalWhateverTheirState() {
+    void theNodeListFitsTheTerminalInEveryNodeState() {
         proxy.stub(
                 ListNodesRequest.class,
                 ListNodesResponse.newBuilder()
@@ -129,7 +129,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aNodeIsDescribedWithItsLoadAndWhatItHolds() throws Exception {
+    void aNodeIsDescribedWithItsLoadAndItsReplicas() throws Exception {
         proxy.stub(
                 DescribeNodeRequest.class,
                 DescribeNodeResponse.newBuilder()
@@ -194,7 +194,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void partitionsAreListedAsTheyAreNow() throws Exception {
+    void partitionsAreListedWithTheirLiveState() throws Exception {
         var away = partition(
                         replica("n1", Role.ROLE_PRIMARY, 1_000_000_000, 0),
                         replica("n2", Role.ROLE_SECONDARY, 0, 0),
@@ -228,7 +228,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aPartitionIsDescribedWithEachReplicaAndWhatIsInProgress() throws Exception {
+    void aPartitionIsDescribedWithItsReplicasAndOperationsInProgress() throws Exception {
         var response = DescribePartitionResponse.newBuilder()
                 .setEpoch(50)
                 .setPartition(whole())
@@ -261,7 +261,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     // ---- moves --------------------------------------------------------------------------------------------------
 
     @Test
-    void movesAreListedWithHowFarTheyAre() throws Exception {
+    void movesAreListedWithTheirProgress() throws Exception {
         var response = moves(
                         move(1, "n1", "n4", MigrationPhase.MIGRATION_PHASE_CANCELLED, 100)
                                 .setMessage("asked for"),
@@ -352,7 +352,7 @@ class LiveCommandsTest extends SingleNodeFixture {
 
     @Test
     @Tag("slow")
-    void whatIsFollowedElsewhereIsPrintedWhenItHasChanged() {
+    void aFollowedListOutsideATerminalIsPrintedOnlyWhenItChanges() {
         var response = ListPartitionsResponse.newBuilder().setEpoch(50).addPartitions(whole());
         var asked = new AtomicInteger();
         proxy.stub(ListPartitionsRequest.class, request -> {
@@ -378,7 +378,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     // ---- history ------------------------------------------------------------------------------------------------
 
     @Test
-    void anyEpochIsShownAndWhatHappenedBetweenTwo() throws Exception {
+    void anyEpochAndTheDiffBetweenTwoEpochsCanBeShown() throws Exception {
         long earlier = epoch();
         createTable("later", 1);
         assertThat(shell.run("query", Long.toString(earlier)).out())
@@ -483,7 +483,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void joinLooksPastNodesThatWereRemoved() {
+    void joinSkipsRemovedNodes() {
         proxy.stub(
                 ListNodesRequest.class,
                 ListNodesResponse.newBuilder()
@@ -511,7 +511,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void joinKnowsAddressesOfIpv6() {
+    void joinSupportsIpv6Addresses() {
         proxy.stub(
                 ListNodesRequest.class,
                 ListNodesResponse.newBuilder()
@@ -535,7 +535,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void waitingEndsOnceWhatWasMissingIsThere() {
+    void waitingCompletesOnceTheClusterIsHealthy() {
         var missing = found(CheckKind.CHECK_KIND_PARTITION, "users/3 has 1 of 3 voters");
         var calls = new AtomicInteger();
         proxy.stub(
@@ -611,7 +611,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void nothingIsWiderThanATerminal() {
+    void noListIsWiderThanATerminal() {
         partitionsAre(whole());
         for (String line : List.of("partition list --live", "partition list", "topology", "node list", "table list")) {
             assertThat(shell.runLine(line).out().lines()).as(line).allMatch(one -> one.length() <= 100);

@@ -49,7 +49,7 @@ class OrderedIndexCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aRestoredTableHasItToo(@TempDir Path backups) {
+    void aRestoredTableKeepsItsOrderedIndex(@TempDir Path backups) {
         succeeds("-t t backup create " + backups);
         dropTable("t");
         succeeds("restore " + backups);
@@ -58,7 +58,7 @@ class OrderedIndexCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void itIsOnlyForNewSinglePartitionTables() {
+    void onlyNewSinglePartitionTablesCanHaveAnOrderedIndex() {
         assertThat(shell.runLine("table create u --ordered-index").err()).contains("needs a single-partition table");
         assertThatThrownBy(() -> alterTable("t", TableOptions.newBuilder().setOrderedIndex(false)))
                 .hasMessageContaining("fixed when a table is created");

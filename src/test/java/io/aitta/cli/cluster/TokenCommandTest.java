@@ -15,7 +15,7 @@ class TokenCommandTest {
     private final Shell shell = new Shell("127.0.0.1:1");
 
     @Test
-    void the_printed_line_authenticates_the_printed_token(@TempDir Path dir) throws Exception {
+    void thePrintedLineAuthenticatesThePrintedToken(@TempDir Path dir) throws Exception {
         var made =
                 shell.run("-o", "json", "token", "create", "orders-app", "read-write:orders", "read-only:catalog,c.*");
         assertThat(made.status()).as(made.err()).isZero();
@@ -34,21 +34,21 @@ class TokenCommandTest {
     }
 
     @Test
-    void create_can_withhold_scripts() {
+    void createCanWithholdScripts() {
         assertThat(shell.run("token", "create", "reports", "read-only", "--no-scripts")
                         .out())
                 .endsWith(" read-only no-scripts\n");
     }
 
     @Test
-    void hash_prints_the_hash_of_the_token_file() {
+    void hashPrintsTheHashOfTheTokenFile() {
         shell.withInput("abc\n")
                 .run("token", "hash")
                 .prints("sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad\n");
     }
 
     @Test
-    void an_invalid_name_role_or_token_is_bad_input() {
+    void anInvalidNameRoleOrTokenIsBadInput() {
         shell.run("token", "create", "a/b", "admin").fails(2, "beginning with a letter or digit\n");
         shell.run("token", "create", "ops", "root")
                 .fails(2, "'root' is not a role; the roles are admin, read-write and read-only\n");
@@ -59,7 +59,7 @@ class TokenCommandTest {
     }
 
     @Test
-    void an_invalid_token_or_ca_file_is_bad_input(@TempDir Path dir) throws Exception {
+    void anInvalidTokenOrCaFileIsBadInput(@TempDir Path dir) throws Exception {
         var two = Files.writeString(dir.resolve("two"), "one two");
         shell.run("--token-file", two.toString(), "get", "k").fails(2, "must hold one token and nothing else\n");
         assertThat(shell.run("--token-file", "/no/such", "get", "k").err()).contains("--token-file", "'/no/such'");

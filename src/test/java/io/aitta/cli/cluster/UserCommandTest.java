@@ -27,7 +27,7 @@ class UserCommandTest extends SingleNodeFixture {
     private final Shell proxied = new Shell(proxy.endpoints());
 
     @Test
-    void a_lost_response_does_not_lose_the_token_and_no_node_sees_it() {
+    void aLostResponseDoesNotLoseTheTokenAndNoNodeSeesIt() {
         proxy.stub(CreateUserRequest.class, DONE);
         proxy.loseNextResponse();
 
@@ -43,7 +43,7 @@ class UserCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void the_token_is_printed_if_the_outcome_is_unknown() {
+    void theTokenIsPrintedIfTheOutcomeIsUnknown() {
         proxy.stub(CreateUserRequest.class, DONE);
         proxy.loseNextResponse();
         proxy.rejectNext(Status.Code.ALREADY_EXISTS, "USER_EXISTS", "it was altered meanwhile");
@@ -56,7 +56,7 @@ class UserCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void a_revocation_whose_response_was_lost_succeeds_although_the_user_is_gone() {
+    void aRevocationWhoseResponseWasLostSucceedsAlthoughTheUserIsGone() {
         proxy.stub(RevokeUserRequest.class, DONE);
         proxy.loseNextResponse();
         proxy.rejectNext(Status.Code.NOT_FOUND, "USER_NOT_FOUND", "there is no such user");
@@ -69,7 +69,7 @@ class UserCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void alter_sends_only_what_is_given() {
+    void alterSendsOnlyTheGivenOptions() {
         proxy.stub(AlterUserRequest.class, DONE);
 
         proxied.run("user", "alter", "app", "admin:a").prints("user app altered, epoch 7\n");
@@ -84,7 +84,7 @@ class UserCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void without_authentication_no_user_is_created_and_the_list_says_so() {
+    void withoutAuthenticationNoUserIsCreatedAndTheListSaysSo() {
         var created = proxied.run("user", "create", "app", "read-only");
 
         created.prints(3, "");

@@ -22,7 +22,7 @@ class PollingTest {
     }
 
     @Test
-    void aTimeoutSaysWhatIsLeft() {
+    void aTimeoutReportsTheRemainingWork() {
         assertThatThrownBy(() -> Polling.await(Optional.of(BRIEF), () -> Status.pending("2 moves")))
                 .isInstanceOfSatisfying(
                         CommandException.class, e -> assertThat(e.status()).isEqualTo(ExitStatus.NOT_FOUND))

@@ -41,7 +41,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aMissingKeyIsExitCode1AndNothingOnStdout() {
+    void aMissingKeyExitsWith1AndPrintsNothingOnStdout() {
         Result missing = shell.run("get", "nosuch");
         expect(missing, 1, "");
         assertThat(missing.err()).isEqualTo("aitta get: key 'nosuch' not found\n");
@@ -49,7 +49,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void valuesAreBytesInEveryWayInAndOut() throws Exception {
+    void valuesAreBinarySafeInEveryInputAndOutputForm() throws Exception {
         byte[] bytes = {0, (byte) 0xff, '\n', 0x10};
         Path file = Files.write(dir.resolve("in"), bytes);
         expect(shell.run("set", "a", "--file", file.toString()), 0, "OK\n");
@@ -75,7 +75,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aValueInJsonSaysHowItIsWritten() throws Exception {
+    void aValueInJsonStatesItsEncoding() throws Exception {
         restartVersions();
         shell.run("set", "text", "hi \"there\"");
         assertThat(json("get", "text"))
@@ -89,7 +89,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void delSaysHowManyThereWere() throws Exception {
+    void delPrintsTheNumberOfRemovedKeys() throws Exception {
         shell.run("mset", "a", "1", "b", "2", "c", "3");
         expect(shell.run("del", "a"), 0, "removed 1 of 1\n");
         Result mixed = shell.run("del", "b", "nosuch");
@@ -100,7 +100,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void delRemovesHoweverManyKeysThereAre() {
+    void delRemovesAnyNumberOfKeys() {
         String[] words = new String[301];
         Arrays.setAll(words, i -> i == 0 ? "del" : "k" + i);
         expect(shell.run(words), 1, "removed 0 of 300\n");
@@ -118,7 +118,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void ofManyKeysTheWorstGivesTheExitCode() throws Exception {
+    void theWorstOutcomeOfManyKeysDeterminesTheExitCode() throws Exception {
         proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "VALUE_TOO_LARGE", 0);
         Result rejected = proxied.run("mset", "a", "1", "b", "2");
         expect(rejected, 2, "written 1 of 2\n");
@@ -138,7 +138,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatTheClusterSaysGivesTheExitCodeAndTheSentence() {
+    void anErrorFromTheClusterDeterminesTheExitCodeAndTheMessage() {
         Result bad = shell.run("set", "", "x");
         expect(bad, 2, "");
         assertThat(bad.err()).isEqualTo("aitta set: a key has at least one byte (EMPTY_KEY)\n");
@@ -158,7 +158,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void globalOptionsMayStandBeforeOrAfterTheCommand() {
+    void globalOptionsMayComeBeforeOrAfterTheCommand() {
         shell.run("table", "create", "t");
         expect(shell.run("-t", "t", "set", "a", "in t"), 0, "OK\n");
         expect(shell.run("get", "a", "--table", "t"), 0, "in t\n");
@@ -172,7 +172,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void tablesAreMadeShownAndDropped() throws Exception {
+    void tablesAreCreatedShownAndDropped() throws Exception {
         var created = shell.run("table", "create", "t", "--partitions", "2", "--replicas", "1");
         long epoch = createdEpoch("t");
         expect(created, 0, "table t created: 2 partitions, 1 replica, epoch " + epoch + "\n");
@@ -232,7 +232,7 @@ class CommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void theTopologyShowsWhoHoldsWhatAndWhoIsUp() throws Exception {
+    void theTopologyShowsReplicaPlacementAndNodeStates() throws Exception {
         try (var three = new GrpcProxy(aitta.endpoint(), 3)) {
             three.shiftPrimaries();
             Result text = new Shell(three.endpoints()).run("topology");

@@ -42,7 +42,7 @@ class EveryTypeTest extends SingleNodeFixture {
     }
 
     @Test
-    void backupsRestoreThemAcrossASplit() {
+    void backupsRestoreEveryTypeAcrossASplit() {
         var atFirst = source.content();
         run("backup create " + directory + " --table source");
         run("table split source --partitions 2 --wait");
@@ -71,7 +71,7 @@ class EveryTypeTest extends SingleNodeFixture {
     }
 
     @Test
-    void exportAndImportCopyThemEvenIfRowsAreRepeated() throws Exception {
+    void exportAndImportCopyEveryTypeEvenIfRowsAreRepeated() throws Exception {
         for (String format : new String[] {"csv", "jsonl"}) {
             createTable(format, 2);
             run("-t source export " + directory.resolve("all." + format));
@@ -114,7 +114,7 @@ class EveryTypeTest extends SingleNodeFixture {
     }
 
     @Test
-    void scansTheKeyBrowserAndWatchesShowThemUntilTheyExpire() throws Exception {
+    void scansTheKeyBrowserAndWatchesShowEveryTypeUntilItExpires() throws Exception {
         assertThat(run("-t source scan"))
                 .contains(
                         "zset\t(a zset, elements: 4)", "stream\t(a stream, elements: 198)", "(a stream, elements: 0)");

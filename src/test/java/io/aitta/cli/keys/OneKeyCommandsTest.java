@@ -39,7 +39,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
     // ---- conditions
 
     @Test
-    void whatIsSetOnlyUnderAConditionIsSetIfItHolds() {
+    void aConditionalSetIsAppliedIfItsConditionHolds() {
         restartVersions();
         shell.run("set", "a", "1", "--if-absent").prints("OK\n");
         shell.run("set", "a", "2", "--if-present").prints("OK\n");
@@ -49,7 +49,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aConditionThatDoesNotHoldIsExitCode1AndASentence() {
+    void aFailedConditionExitsWith1AndAMessage() {
         restartVersions();
         shell.run("set", "a", "1", "--if-present")
                 .fails(1, "aitta set: the condition does not hold, nothing happened: key 'a' has no value\n");
@@ -136,7 +136,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
     // ---- exists, append, incr
 
     @Test
-    void existsSaysItOfEachKeyAndIsExitCode1IfOneIsMissing() {
+    void existsReportsEachKeyAndExitsWith1IfAnyIsMissing() {
         shell.run("set", "a", "1");
         shell.run("set", "b\t", "");
         shell.run("exists", "a").prints("a\tyes\n");
@@ -175,7 +175,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
     // ---- consistency and acknowledgement
 
     @Test
-    void aReadSaysWhatItMustSee() {
+    void aReadSendsTheRequestedConsistency() {
         proxied.run("set", "a", "1");
         proxied.run("get", "a").prints("1\n");
         proxied.run("get", "a", "--consistency", "default").prints("1\n");
@@ -225,7 +225,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
     // ---- many keys
 
     @Test
-    void mdelSaysHowManyThereWere() {
+    void mdelPrintsTheNumberOfRemovedKeys() {
         shell.run("mset", "a", "1", "b", "2", "--ttl", "1h").prints("OK\n");
         assertThat(shell.run("ttl", "b").out()).matches("(1h|59m.*s)\n");
         shell.run("mdel", "a", "b").prints("removed 2 of 2\n");
@@ -236,7 +236,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void mgetTellsHowLongKeysLive() {
+    void mgetReportsTimesToLive() {
         restartVersions();
         shell.run("set", "a", "1", "--ttl", "1h");
         shell.run("-o", "json", "mget", "a", "--consistency", "eventual")

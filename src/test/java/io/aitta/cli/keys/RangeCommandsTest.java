@@ -37,7 +37,7 @@ class RangeCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatIsAskedForIsSent() {
+    void scanOptionsAreSentInTheRequest() {
         proxied.run("scan", "--tag", "t", "--from", "a", "--to", "b", "--relaxed", "--consistency", "eventual");
         var sent = proxy.requests(ScanRequest.class).get(0);
         assertThat(sent.getRange().getTag().toStringUtf8()).isEqualTo("t");
@@ -58,7 +58,7 @@ class RangeCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void pageByPageEveryKeyComesOnce() {
+    void pagingReturnsEveryKeyOnce() {
         fill(25);
         var keys = new ArrayList<String>();
         List<String> more = List.of();
@@ -98,7 +98,7 @@ class RangeCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void delrangeAndFlushRemoveWhatTheyAreTold() {
+    void delrangeAndFlushRemoveTheSelectedKeys() {
         shell.run("mset", "a1", "x", "a2", "x", "b1", "x");
         shell.run("delrange", "--prefix", "a", "--yes").prints("OK\n");
         shell.run("scan", "--keys-only").prints("b1\n");
@@ -112,7 +112,7 @@ class RangeCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void countSaysHowMuchThereIs() {
+    void countPrintsTheNumberOfKeysAndBytes() {
         restartVersions();
         fill(12);
         shell.run("count").prints("12 keys, 48 bytes\n");

@@ -43,7 +43,7 @@ class RedisClusterImportTest extends SingleNodeFixture {
     }
 
     @Test
-    void aClusterUnderLoadIsFollowedIntoAittaAndOnIntoValkeyAndAllThreeAreEqual() throws IOException {
+    void aClusterUnderLoadIsReplicatedExactlyIntoAittaAndOnIntoValkey() throws IOException {
         startCluster("0 5460", "5461 10922", "10923 16383", "");
         var primary = nodes.get(1).client();
         var replica = nodes.get(3).client();

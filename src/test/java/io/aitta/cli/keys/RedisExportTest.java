@@ -91,7 +91,7 @@ class RedisExportTest extends SingleNodeFixture {
     }
 
     @Test
-    void keysAndFieldsThatRedisHasExpiredComeBackIfTheyWereGivenMoreTime() {
+    void keysAndFieldsThatRedisHasExpiredReturnIfTheirTimeToLiveWasExtended() {
         write("SET string v", "RPUSH list " + numbers(500), "HSET hash a 1 b 2 c 3");
         followUntilCopied();
         write("MULTI", "PEXPIRE string 50", "PEXPIRE list 50", "HPEXPIRE hash 50 FIELDS 2 a b", "RPUSH list x");

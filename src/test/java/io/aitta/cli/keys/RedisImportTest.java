@@ -78,7 +78,7 @@ class RedisImportTest extends SingleNodeFixture {
     }
 
     @Test
-    void eachRestoresTheDumpsOfTheOther() {
+    void aittaAndRedisRestoreEachOthersDumps() {
         redis.fill();
         var original = redis.content();
 
@@ -133,7 +133,7 @@ class RedisImportTest extends SingleNodeFixture {
     }
 
     @Test
-    void itLogsInOverTls() throws Exception {
+    void theImportAuthenticatesOverTls() throws Exception {
         var ca = new TestCa(directory, "redis=127.0.0.1");
         int tls = freePort();
         redis.run("CONFIG SET tls-cert-file " + ca.certificate("redis") + " tls-key-file " + ca.key("redis")

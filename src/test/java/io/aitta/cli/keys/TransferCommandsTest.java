@@ -58,7 +58,7 @@ class TransferCommandsTest extends SingleNodeFixture {
 
     @ParameterizedTest
     @ValueSource(strings = {"all.jsonl", "all.csv"})
-    void whatIsExportedIsImportedAsItWas(String name) throws Exception {
+    void exportedDataIsImportedUnchanged(String name) throws Exception {
         createTable("copy", 1);
         var exported = proxied.run("export", file(name));
         assertThat(exported.err()).isEmpty();
@@ -86,7 +86,7 @@ class TransferCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void rowsComeFromAPipeToo() {
+    void rowsCanBeImportedFromAPipe() {
         var result = shell.withInput("key,value\na,1\nb,2\n").run("import", "-", "--format", "csv", "-o", "json");
         assertThat(result.out()).isEqualTo("{\"rows\":2,\"written\":2,\"kept\":0,\"failed\":0,\"complete\":true}\n");
         assertThat(shell.run("get", "b").out()).isEqualTo("2\n");
@@ -107,7 +107,7 @@ class TransferCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void keysThatAreThereStayIfThatIsAskedFor() {
+    void existingKeysAreKeptOnRequest() {
         shell.run("set", "a", "old");
         var result = shell.withInput("{\"key\":\"a\",\"value\":\"new\"}\n{\"key\":\"b\",\"value\":\"new\"}\n")
                 .run("import", "-", "--format", "jsonl", "--if-absent");
@@ -137,7 +137,7 @@ class TransferCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatTheClusterRejectsIsNamedByFileAndLine() throws Exception {
+    void aRowThatTheClusterRejectsIsNamedByFileAndLine() throws Exception {
         createTable("t", 1);
         Path file = Files.writeString(dir.resolve("rows.csv"), "key,value\na," + "x".repeat(101) + "\n");
         alterTable("t", TableOptions.newBuilder().setMaxValueBytes(100));

@@ -58,7 +58,7 @@ class TxnCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void whenAConditionDoesNotHoldTheOthersAreDoneAndTheExitCodeIs1() {
+    void aFailedConditionRunsTheElseOperationsAndExitsWith1() {
         restartVersions();
         shell.run("set", "{a}v", "5");
         shell.run("txn", "--if", "value {a}v 5", "--if", "absent {a}w", "--then", "set {a}w 1", "--else", "get {a}v")
@@ -101,7 +101,7 @@ class TxnCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void aFileOrStdinHasOneConditionOrOperationALine() throws Exception {
+    void aFileOrStdinHasOneConditionOrOperationPerLine() throws Exception {
         String script =
                 """
                 # sells it once
@@ -117,7 +117,7 @@ class TxnCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void itMayBeJsonToo() {
+    void aTransactionMayBeGivenAsJson() {
         String script =
                 """
                 {"if":[{"key":"{a}x","exists":false},{"key":"{a}y","version":0}],
@@ -178,7 +178,7 @@ class TxnCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void atAPromptTheWordsAreThoseOfTheLine() {
+    void atAPromptATransactionIsReadOnlyFromItsOwnLine() {
         var result = shell.withInput("txn --then \"set {a}b 'x y'\" --then 'get {a}b'\ntxn -\n")
                 .prompt();
         assertThat(result.out()).isEqualTo("OK\nset {a}b\tOK\nget {a}b\tx y\n");

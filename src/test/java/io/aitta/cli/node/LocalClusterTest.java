@@ -51,7 +51,7 @@ class LocalClusterTest {
     }
 
     @Test
-    void aNodeThatExitsByItselfHasCrashedButNotOneThatWasKilled() {
+    void aNodeThatExitsByItselfCountsAsCrashedButAKilledNodeDoesNot() {
         try (var cluster = start("kill -9 $$", FAILS)) {
             Await.until("a node has crashed", () -> !cluster.crashes().isEmpty());
             assertThat(cluster.crashes())

@@ -18,7 +18,7 @@ class ByteSizesTest {
     }
 
     @Test
-    void theGreatestUnitThatDividesItIsShown() {
+    void aSizeIsShownInTheGreatestUnitThatDividesIt() {
         assertThat(ByteSizes.exact(65_536)).isEqualTo("64KiB");
         assertThat(ByteSizes.exact(1_000)).isEqualTo("1000B");
         assertThat(ByteSizes.exact(1 << 20)).isEqualTo("1MiB");

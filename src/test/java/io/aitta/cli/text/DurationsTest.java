@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class DurationsTest {
     @Test
-    void unitsAddUpAndWithoutOneItIsSeconds() {
+    void unitsAddUpAndDefaultToSeconds() {
         assertThat(Durations.parse("500ms")).contains(Duration.ofMillis(500));
         assertThat(Durations.parse("5")).contains(Duration.ofSeconds(5));
         assertThat(Durations.parse("1.5")).contains(Duration.ofMillis(1_500));
@@ -29,7 +29,7 @@ class DurationsTest {
     }
 
     @Test
-    void itIsShownAsPeopleWriteIt() {
+    void aDurationIsFormattedForHumans() {
         assertThat(Durations.format(Duration.ofMillis(567))).isEqualTo("567ms");
         assertThat(Durations.format(Duration.ofMillis(59_950))).isEqualTo("59.950s");
         assertThat(Durations.format(Duration.ofSeconds(3_600))).isEqualTo("1h");
@@ -38,7 +38,7 @@ class DurationsTest {
     }
 
     @Test
-    void itIsShownAlikeUnderEveryLocale() {
+    void aDurationIsFormattedAlikeInEveryLocale() {
         Locale before = Locale.getDefault();
         Locale.setDefault(Locale.forLanguageTag("ar-EG"));
         try {
@@ -49,7 +49,7 @@ class DurationsTest {
     }
 
     @Property
-    void whatIsShownIsReadAsTheSame(@ForAll @LongRange(min = 0, max = 1_000_000_000_000_000L) long millis) {
+    void aFormattedDurationRoundTrips(@ForAll @LongRange(min = 0, max = 1_000_000_000_000_000L) long millis) {
         assertThat(Durations.parse(Durations.format(Duration.ofMillis(millis)))).contains(Duration.ofMillis(millis));
     }
 }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class TextTableTest {
     @Test
-    void numbersStandToTheRightAndTextToTheLeft() {
+    void numbersAreRightAlignedAndTextIsLeftAligned() {
         var table = new TextTable<Map.Entry<String, Integer>>()
                 .column("NAME", Map.Entry::getKey)
                 .column("COUNT", Map.Entry::getValue);

@@ -37,7 +37,7 @@ class FailuresTest {
     }
 
     @Test
-    void tooManyPingsIsALostConnectionAndNoRejection() {
+    void tooManyPingsCountsAsALostConnectionAndNotAsARejection() {
         var goAway = GrpcUtil.Http2Error.ENHANCE_YOUR_CALM.status().augmentDescription("debug data: too_many_pings");
         var node = new Endpoint("a", 7400);
 

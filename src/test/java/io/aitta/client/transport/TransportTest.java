@@ -84,7 +84,7 @@ class TransportTest {
     }
 
     @Test
-    void all_calls_to_a_node_share_one_session() {
+    void allCallsToANodeShareOneSession() {
         var calls = new ArrayList<CompletableFuture<?>>();
         for (int i = 0; i < 500; i++) {
             calls.add(i % 2 == 0 ? set("k" + i, LONG) : get("k" + i, LONG));
@@ -95,7 +95,7 @@ class TransportTest {
     }
 
     @Test
-    void a_call_gets_its_own_response_whatever_the_order() {
+    void aCallGetsItsOwnResponseWhateverTheOrder() {
         node.hold = true;
         var first = get("first", LONG);
         var second = get("second", LONG);
@@ -108,7 +108,7 @@ class TransportTest {
     }
 
     @Test
-    void calls_made_while_responses_are_handled_are_batched_in_one_message() {
+    void callsMadeWhileResponsesAreHandledAreBatchedInOneMessage() {
         node.hold = true;
         var all = new CompletableFuture<?>[50];
         for (int i = 0; i < all.length; i++) {
@@ -124,7 +124,7 @@ class TransportTest {
     }
 
     @Test
-    void an_error_is_converted_like_that_of_a_unary_call() {
+    void anErrorIsConvertedLikeThatOfAUnaryCall() {
         node.error = CallError.newBuilder()
                 .setCode(Status.Code.NOT_FOUND.value())
                 .setReason("TABLE_NOT_FOUND")
@@ -148,7 +148,7 @@ class TransportTest {
     }
 
     @Test
-    void a_call_without_a_response_times_out_and_the_others_continue() {
+    void aCallWithoutAResponseTimesOutAndTheOthersContinue() {
         node.hold = true;
         // Until all calls have been sent, their deadlines are not checked.
         var allAreSent = new CountDownLatch(1);
@@ -169,7 +169,7 @@ class TransportTest {
     }
 
     @Test
-    void a_session_that_breaks_leaves_writes_unknown_and_reads_undone_and_is_opened_again() {
+    void aBrokenSessionLeavesWritesUnknownFailsReadsAndIsReopened() {
         node.hold = true;
         var write = set("a", LONG);
         var read = get("a", LONG);
@@ -183,7 +183,7 @@ class TransportTest {
     }
 
     @Test
-    void what_was_never_sent_has_not_happened() throws Exception {
+    void aCallThatWasNeverSentIsReportedAsNotApplied() throws Exception {
         int free;
         try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             free = socket.getLocalPort();
@@ -198,7 +198,7 @@ class TransportTest {
     }
 
     @Test
-    void closing_fails_all_calls() {
+    void closingFailsAllCalls() {
         node.hold = true;
         var write = set("a", LONG);
         eventually(() -> node.held.size() == 1);
@@ -208,7 +208,7 @@ class TransportTest {
     }
 
     @Test
-    void when_sessions_break_every_call_completes_once_and_no_applied_write_is_reported_as_not_applied() {
+    void everyCallCompletesOnceWithACorrectOutcomeWhenSessionsBreak() {
         node.chaos = new Random(5);
         var told = new ConcurrentHashMap<String, AtomicInteger>();
         var wrong = new CopyOnWriteArrayList<String>();

@@ -72,7 +72,7 @@ class RoundExecutorTest {
     }
 
     @Test
-    void anotherThreadTakesTheTasksBehindOneThatBlocks() throws Exception {
+    void anotherThreadTakesOverTheTasksBehindABlockedTask() throws Exception {
         start(2);
         var second = new CompletableFuture<Void>();
         Round.run(() -> {
@@ -142,7 +142,7 @@ class RoundExecutorTest {
     }
 
     @Test
-    void theTasksBehindOneThatThrowsStillRun() throws InterruptedException {
+    void theTasksBehindATaskThatThrowsStillRun() throws InterruptedException {
         start(1);
         var done = new CountDownLatch(1);
         Round.run(() -> {

@@ -33,7 +33,7 @@ class RoundTest {
     }
 
     @Test
-    void anActionThatAnotherOneAddsIsNotLost() {
+    void anActionThatAnotherActionAddsIsNotLost() {
         Round.run(() -> Round.atEnd(() -> Round.atEnd(note("added"))));
         assertThat(done).containsExactly("added");
     }

@@ -48,7 +48,7 @@ class ReportTest {
     }
 
     @Test
-    void theTablesShowTheWarmUpAndWhatJdk25Changes() {
+    void theTablesShowTheWarmUpAndTheEffectOfJdk25() {
         assertThat(REPORT.markdown())
                 .contains(
                         "| aitta-1 | synced | 42 s | 3 | 100 | 910 |",
@@ -57,7 +57,7 @@ class ReportTest {
     }
 
     @Test
-    void theChartStatesMachineVersionsAndWhatIsMissingOrCold() throws Exception {
+    void theChartStatesTheMachineTheVersionsAndMissingOrColdResults() throws Exception {
         assertThat(inChart("/*"))
                 .containsOnlyOnce("2 cores <A & B>")
                 .contains(

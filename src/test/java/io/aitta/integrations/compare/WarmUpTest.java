@@ -22,7 +22,7 @@ class WarmUpTest {
     }
 
     @Test
-    void aFastLoadDoesNotHideASlowOneThatIsStillCold() {
+    void aFastLoadDoesNotHideASlowLoadThatIsStillCold() {
         var warmUp = new WarmUp();
         for (double slow : new double[] {0, 100, 400}) {
             warmUp.addRound(List.of(1e6, slow));

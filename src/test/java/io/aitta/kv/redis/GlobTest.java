@@ -42,7 +42,7 @@ class GlobTest {
 
     @ParameterizedTest
     @CsvSource({"session:*, session:", "a\\*b?c, a*b", "x[ab], x", "whole, whole", "*, ''"})
-    void thePrefixIsWhatAllMatchesBeginWith(String pattern, String prefix) {
+    void thePrefixOfAPatternIsCommonToAllItsMatches(String pattern, String prefix) {
         assertThat(new Glob(bytes(pattern)).prefix()).isEqualTo(bytes(prefix));
     }
 

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class NumbersTest {
     @ParameterizedTest
     @ValueSource(longs = {0, 1, -1, 10, 9_999_999_999L, Long.MAX_VALUE, Long.MIN_VALUE})
-    void numbersAreRead(long number) {
+    void validNumbersAreParsed(long number) {
         assertThat(Numbers.read(ByteString.copyFromUtf8(Long.toString(number)))).hasValue(number);
     }
 
@@ -31,7 +31,7 @@ class NumbersTest {
                 "99999999999999999999",
                 "123456789012345678901"
             })
-    void whatRedisDoesNotTakeForANumberIsNone(String text) {
+    void numbersThatRedisRejectsAreRejected(String text) {
         assertThat(Numbers.read(ByteString.copyFromUtf8(text))).isEmpty();
     }
 

@@ -43,7 +43,7 @@ class ReplayCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void thePositionIsNoKeyAndOnlyAFlushOfTheSourceKeepsIt() {
+    void thePositionIsNotAKeyAndSurvivesOnlyAFlushOfTheSource() {
         run("REPLAY run 0 1 2 INCR n 2 1 FLUSHALL");
         assertThat(aitta.client().table("default").get("aitta:following").await())
                 .isEmpty();
@@ -83,7 +83,7 @@ class ReplayCommandTest extends SingleNodeFixture {
 
     /** The key b has slot 3300, and the key a has slot 15495. */
     @Test
-    void theChildOfASplitInheritsThePositionAndRejectsChangesThatWereDividedBefore() {
+    void aSplitChildInheritsThePositionAndRejectsChangesDividedBeforeTheSplit() {
         var table = createTable("sharded", 1);
         Function<String, RedisReply> call =
                 command -> table.execute(command.split(" ")).await();
@@ -106,7 +106,7 @@ class ReplayCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void aScriptCannotStopTheFollowing() {
+    void aScriptCannotStopTheReplicationFromRedis() {
         assertThatThrownBy(() -> run("EVAL return(redis.call('follow','stop')) 0"))
                 .hasMessageContaining("no transaction or script");
     }

@@ -37,7 +37,7 @@ class ScriptEngineTest {
     /** The expected replies are those of Redis 7.2. */
     @ParameterizedTest
     @CsvFileSource(resources = "/scripts/as-in-redis.txt", delimiterString = " ==> ", quoteCharacter = '`')
-    void repliesAsRedisDoes(String script, String expected) throws IOException {
+    void scriptRepliesMatchRedis(String script, String expected) throws IOException {
         assertThat(eval(script).replaceAll("script: \\w{40}", "script: SHA")).isEqualTo(expected);
     }
 
@@ -53,7 +53,7 @@ class ScriptEngineTest {
                 "rawset(getmetatable(_G), 1, 1)",
                 "loadstring('x = 1')()"
             })
-    void leavesNothingBehind(String script) throws IOException {
+    void aScriptCannotModifyGlobalState(String script) throws IOException {
         assertThat(eval(script)).contains("Attempt to modify a readonly table");
     }
 
@@ -73,7 +73,7 @@ class ScriptEngineTest {
     }
 
     @Test
-    void withAFullDiskItCanDeleteButNotAdd() throws IOException {
+    void aScriptCanDeleteButNotAddDataOnAFullDisk() throws IOException {
         eval("redis.call('set', 'k', 'v')");
         evaluator.rejectGrowth(Optional.of("full"));
         assertThat(eval("redis.call('del', 'k') redis.pcall('set', 'other', 'v')"))

@@ -103,7 +103,7 @@ class NodeAgentTest {
     }
 
     @Test
-    void aNodeAsksItselfWithoutTheNetwork() {
+    void aNodeQueriesItselfWithoutTheNetwork() {
         assertThat(join(n1.agents.reports(N1, List.of(Q), LIMIT))).hasSize(1);
         assertThat(status(N1, replicasOf(List.of(Q))).getReplicasMap()).containsOnlyKeys(Q.toString());
     }

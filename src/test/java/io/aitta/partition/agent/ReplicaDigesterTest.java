@@ -103,7 +103,7 @@ class ReplicaDigesterTest {
     }
 
     @Test
-    void aReplicaThatHoldsSomethingElseHasAnotherDigest() {
+    void aReplicaWithDifferentDataHasADifferentDigest() {
         var secondary = n1.isPrimary(P) ? n2 : n1;
         n1.write(P, "planted", new byte[] {1});
         secondary.await(

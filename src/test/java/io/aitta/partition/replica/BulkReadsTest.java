@@ -82,7 +82,7 @@ class BulkReadsTest {
     }
 
     @Test
-    void aScanIsOfOneSnapshotWhileWritesContinue() {
+    void aScanReadsOneSnapshotWhileWritesContinue() {
         set("a", "1");
         set("b", "1");
         set("c", "1");
@@ -101,7 +101,7 @@ class BulkReadsTest {
     }
 
     @Test
-    void anyPageCanBeAskedForAgainTheLastOneToo() {
+    void anyPageCanBeRequestedAgainIncludingTheLast() {
         set("a", "1");
         set("b", "1");
         set("c", "1");
@@ -116,7 +116,7 @@ class BulkReadsTest {
     }
 
     @Test
-    void tagsSpansAndLimitsChooseKeys() {
+    void tagsSpansAndLimitsSelectKeys() {
         for (var key : List.of("a", "b{t}", "c{u}", "{t}d", "{t")) {
             set(key, "1");
         }
@@ -157,7 +157,7 @@ class BulkReadsTest {
     }
 
     @Test
-    void aReplicaThatIsStoppedTakesItsSnapshotsWithIt() {
+    void stoppingAReplicaClosesItsSnapshots() {
         set("a", "1");
         set("b", "1");
         var first = page(query(KeySpan.ALL, null, 1, "", false));
@@ -167,7 +167,7 @@ class BulkReadsTest {
     }
 
     @Test
-    void aPageThatWasForwardedFromTheNodeOfItsSnapshotIsNotReadFromAnotherSnapshot() {
+    void aPageForwardedFromTheNodeOfItsSnapshotIsNotReadFromAnotherSnapshot() {
         set("a", "1");
         set("b", "1");
         String elsewhere =
@@ -267,7 +267,7 @@ class BulkReadsTest {
 
     /** Otherwise a session that has counted a key could then read an older replica that does not have it. */
     @Test
-    void theIndexOfACountIsNotOlderThanWhatWasCounted() {
+    void theIndexOfACountIsNotOlderThanTheCountedData() {
         set("a", "1");
         before("estimate", () -> set("b", "1"));
         var counted = (CountReply.Counted) count(ReadLevel.STRONG);

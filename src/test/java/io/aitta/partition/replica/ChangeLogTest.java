@@ -202,7 +202,7 @@ class ChangeLogTest {
     }
 
     @Test
-    void atTheEndThereIsNothingAndAReaderThatIsAheadStaysThere() {
+    void aReadAtOrBeyondTheEndReturnsNothingAndKeepsItsPosition() {
         binlog.write(set("a", 1));
         assertThat(binlog.page(1)).hasValue(new ChangeLog.Changes(List.of(), 1));
         assertThat(binlog.page(7)).hasValue(new ChangeLog.Changes(List.of(), 7));
@@ -221,7 +221,7 @@ class ChangeLogTest {
     }
 
     @Test
-    void aResponseHoldsAtMostMaxBytesOrOneEntryAndSaysWhereToResume() {
+    void aResponseHoldsAtMostMaxBytesOrOneEntryAndHasAResumePosition() {
         for (int i = 1; i <= 10; i++) {
             binlog.write(set("a", 1000), set("b", 1));
         }
@@ -294,7 +294,7 @@ class ChangeLogTest {
     }
 
     @Test
-    void aSnapshotBringsTheNewestHistoryAndWhatTheNextBackupNeedsIfThatIsNotTooMuch() {
+    void aSnapshotIncludesTheHistoryThatTheNextBackupNeedsUpToALimit() {
         var state = new BinlogState();
         var megabyte = new Command.Data(new byte[(1 << 20) - 64]);
         for (int i = 1; i <= 1_000; i++) {
@@ -394,7 +394,7 @@ class ChangeLogTest {
     }
 
     @Test
-    void onlyAppliedEntriesAreReadWhateverNewPrimariesReplace() {
+    void onlyAppliedEntriesAreReadEvenIfNewPrimariesReplaceEntries() {
         var random = new Random(3);
         var entries = new ArrayList<Entry>();
         var expected = new ArrayList<String>();

@@ -136,7 +136,7 @@ class ColdReadsTest extends LiveGroup {
     }
 
     @Test
-    void aWriteCompletesAlthoughItsRowsAreNeverLoadedAndWaitsAtOnceBeforeTheUpgradeIsFinalized() {
+    void aWriteCompletesEvenIfItsRowsAreNeverLoaded() {
         var keys = keys("k", 20);
         writeCold(keys.stream().map(key -> Commands.write("set", key, VALUE)).toList());
 

@@ -39,7 +39,7 @@ class CriticalActorsTest {
     }
 
     @Test
-    void theFirstReasonToStopStays() throws Exception {
+    void theFirstReasonToStopIsKept() throws Exception {
         CriticalActors.start(system, FAILS, "needed", Props.empty());
         system.terminate();
         awaitEnd();

@@ -56,7 +56,7 @@ class DistantVotersTest {
     }
 
     @Test
-    void aForwardedWriteAddsOnlyTheWayToThePrimaryAndBack() {
+    void aForwardedWriteAddsOnlyTheRoundTripToThePrimary() {
         assertThat(latenciesThrough("n2")).allMatch(millis -> millis <= 2 * ROUND_TRIP_MILLIS + OVERHEAD_MILLIS);
     }
 

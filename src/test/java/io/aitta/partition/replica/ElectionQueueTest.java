@@ -46,7 +46,7 @@ class ElectionQueueTest {
     }
 
     @Test
-    void anElectionKeepsItsPlaceWhileTheVotersAreSlowButNotForEver() {
+    void anElectionKeepsItsPlaceForALimitedTimeWhileTheVotersAreSlow() {
         queued("next", 0);
         for (int attempts = 1; attempts < ElectionQueue.MAX_COUNTED_ATTEMPTS; attempts++) {
             assertThat(tryStart(running.get(0), "repeated", attempts)).isTrue();
@@ -69,7 +69,7 @@ class ElectionQueueTest {
     }
 
     @Test
-    void anElectionThatIsNoLongerNeededPassesOnItsPlace() {
+    void anElectionThatIsNoLongerNeededReleasesItsPlace() {
         var cancelledWhileWaiting = queued("a", 0);
         var cancelledWhenAdmitted = queued("b", 0);
         queued("c", 0);

@@ -114,7 +114,7 @@ class ExpirySweeperTest {
     }
 
     @Test
-    void onlyAPrimaryRemoves() {
+    void onlyAPrimaryRemovesExpiredKeys() {
         var follower = replica(0, Status.Role.FOLLOWER);
         var primary = replica(1, Status.Role.PRIMARY);
         write(follower, "a", 10);

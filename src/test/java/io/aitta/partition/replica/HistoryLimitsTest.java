@@ -41,7 +41,7 @@ class HistoryLimitsTest extends LiveGroup {
     }
 
     @Test
-    void theHistoryGivesWayAtOnceWhenTheDiskRunsShortEvenIfABackupNeedsIt() {
+    void theHistoryIsTrimmedAtOnceOnLowDiskSpaceEvenIfABackupNeedsIt() {
         n1.replicas.setLastBackup(1);
         budgetBytes = 14 * MIB;
         assertThat(retention.mustShrink()).isFalse();

@@ -67,7 +67,7 @@ class OldDiskTest {
     }
 
     @Test
-    void itLosesItsVoteAndInstallsASnapshot() throws Exception {
+    void aReplicaOnARestoredOldDiskLosesItsVoteAndInstallsASnapshot() throws Exception {
         n1.write(PARTITION, "k", new byte[] {1});
         endSecondNode();
         copy(dir.resolve("n2"), dir.resolve("then"));

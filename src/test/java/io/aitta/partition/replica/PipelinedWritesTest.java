@@ -25,7 +25,7 @@ class PipelinedWritesTest extends LiveGroup {
 
     /** The sender is the old primary, the new one, or neither. */
     @Test
-    void keepTheirOrderWhileThePrimaryIsTransferred() {
+    void pipelinedWritesKeepTheirOrderDuringAPrimaryTransfer() {
         start(Statuses.N1, Statuses.N2, Statuses.N3);
         var router = nodes.get(0).router;
         var window = new Semaphore(WINDOW);

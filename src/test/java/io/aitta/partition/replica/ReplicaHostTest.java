@@ -245,7 +245,7 @@ class ReplicaHostTest {
     }
 
     @Test
-    void aNodeThatHasForgottenWhatItHeldRemovesNothingButDroppedTables() {
+    void aNodeThatHasForgottenItsReplicasRemovesOnlyDroppedTables() {
         n2.write(Q, "k", new byte[] {1});
         bringPToN2();
         n2.await("the data", () -> n2.replicas.get(P).appliedIndex() == lastOfP());

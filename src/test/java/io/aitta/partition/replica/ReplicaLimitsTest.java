@@ -40,7 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 class ReplicaLimitsTest extends LiveGroup {
     @Test
-    void aReplicaThatMissedMoreThanOneMessageHoldsCatchesUp() {
+    void aReplicaThatMissedMoreEntriesThanFitIntoOneMessageCatchesUp() {
         start(Statuses.N1);
         var first = nodes.get(0);
         var second = node("n2", dir.resolve("n2"));
@@ -217,7 +217,7 @@ class ReplicaLimitsTest extends LiveGroup {
     }
 
     @Test
-    void whenTheBinlogOfANewPrimaryFailsAnotherTakesOver() {
+    void anotherReplicaTakesOverWhenTheBinlogOfANewPrimaryFails() {
         start(Statuses.N1, Statuses.N2, Statuses.N3);
         var old = primary().orElseThrow();
         var target = otherThan(old);

@@ -273,7 +273,7 @@ class ReplicaTest {
     }
 
     @Test
-    void whileADiskOfTheGroupIsNearlyFullABatchThatOnlyAddsDataTakesNoLogEntry() {
+    void aBatchThatOnlyAddsDataTakesNoLogEntryWhileADiskIsNearlyFull() {
         becomes(Statuses.primary(N1, 1));
         replicas.disks().heard(N3, DiskSpace.LOW);
         var key = ByteString.copyFromUtf8("k");
@@ -303,7 +303,7 @@ class ReplicaTest {
 
     /** This node's own disk may hang too, without a write that would show it. */
     @Test
-    void ifTheDisksOfTheOtherVotersHangTheRejectionSaysSo() {
+    void aRejectionReportsThatTheDisksOfTheOtherVotersHang() {
         stalled = Set.of(N2, N3);
         becomes(Statuses.cutOff(1));
         write(2, false);
@@ -513,7 +513,7 @@ class ReplicaTest {
     }
 
     @Test
-    void howeverManyReadsWaitTheLeaseIsAskedForOnce() {
+    void theLeaseIsRequestedOnceHoweverManyReadsWait() {
         store.reach(1);
         becomes(lapsed());
         long before = System.nanoTime();
@@ -643,7 +643,7 @@ class ReplicaTest {
     }
 
     @Test
-    void withoutABoundTheAppliedStateIsServed() {
+    void theAppliedStateIsServedWithoutAStalenessBound() {
         store.reach(2);
         read(ReadLevel.EVENTUAL);
         assertThat(requester.expectMessageClass(Replica.ReadValues.class).index())
@@ -724,7 +724,7 @@ class ReplicaTest {
     }
 
     @Test
-    void whenItStopsAllWaitingRequestsAreRejected() {
+    void aStoppingReplicaRejectsAllWaitingRequests() {
         write(2, false);
         read(ReadLevel.STRONG);
         // This gives the replica time to receive both requests.

@@ -44,13 +44,13 @@ class RetentionPlanTest {
     }
 
     @Test
-    void theOldestEntriesOfTheNodeGoFirstSoABusyPartitionMayHaveMostOfTheBudget() {
+    void theOldestEntriesOfTheNodeAreTrimmedFirstWhateverTheirPartition() {
         assertThat(keptAfter(5 * MIB, log(NOBODY, 1, 8), log(NOBODY, 2, 3, 4, 5, 6, 7)))
                 .containsExactly(1L, 2L);
     }
 
     @Test
-    void whatAReaderNeedsGoesLast() {
+    void entriesThatAReaderNeedsAreTrimmedLast() {
         assertThat(keptAfter(3 * MIB, log(1, 1, 2, 3), log(NOBODY, 4, 5, 6))).containsExactly(1L, 2L);
         assertThat(keptAfter(MIB, log(1, 1, 2, 3), log(NOBODY, 4, 5, 6))).containsExactly(2L, 3L);
     }
@@ -79,7 +79,7 @@ class RetentionPlanTest {
     }
 
     @Test
-    void theBinlogsLeaveAsMuchFreeAsTheyTake() {
+    void theBinlogsLeaveAsMuchSpaceFreeAsTheyUse() {
         long reserve = 512 * MIB;
         assertThat(RetentionSettings.affordableBytes(1_000 * GIB, 150 * GIB, 100 * GIB, reserve))
                 .isEqualTo(100 * GIB);

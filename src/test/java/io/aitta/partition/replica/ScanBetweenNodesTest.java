@@ -111,7 +111,7 @@ class ScanBetweenNodesTest {
     }
 
     @Test
-    void pagesComeFromTheOtherNodeAndAreOfOneSnapshot() {
+    void pagesComeFromOneSnapshotOnTheRemoteNode() {
         set("a", "1");
         set("b{t}", "1");
         set("c", "1");
@@ -167,7 +167,7 @@ class ScanBetweenNodesTest {
     }
 
     @Test
-    void keysAreCountedThere() {
+    void keysAreCountedOnTheRemoteNode() {
         set("a", "1");
         set("b", "1");
         var counted = (CountReply.Counted)

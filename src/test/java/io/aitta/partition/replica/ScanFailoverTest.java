@@ -41,7 +41,7 @@ class ScanFailoverTest extends LiveGroup {
     }
 
     @Test
-    void whenItsBinlogHasFailed() {
+    void scansSucceedOnAllNodesAfterThePrimarysBinlogHasFailed() {
         old.journal.close();
         old.replicas.get(P).decide(new Input.Propose(EffectsCodec.encode(Effects.newBuilder())));
         awaitTakeOver();
@@ -49,7 +49,7 @@ class ScanFailoverTest extends LiveGroup {
     }
 
     @Test
-    void whenItsJournalHangs() {
+    void scansSucceedOnAllNodesWhileTheFormerPrimarysJournalHangs() {
         try (var disk = new StalledDisk(old.journal, ReplicaLog.persistenceId(old.id, P))) {
             awaitTakeOver();
             nodes.forEach(ScanFailoverTest::assertScans);

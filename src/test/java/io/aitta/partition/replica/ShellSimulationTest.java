@@ -51,7 +51,7 @@ class ShellSimulationTest {
     }
 
     @Test
-    void keepsItsPromisesInEveryWorld() {
+    void allInvariantsHoldForEverySeed() {
         var single = Long.getLong("aitta.shell.seed");
         long first = single != null ? single : Tier.firstSeed();
         long count = single != null ? 1 : Tier.seeds("aitta.shell.seeds", 1, 5);

@@ -14,7 +14,7 @@ class SnapshotLimitsTest {
     private static final long SECOND = 1_000_000_000;
 
     @Test
-    void aTransferWaitsForTheChunksBeforeExceptForAShortBurst() {
+    void aTransferWaitsForEarlierChunksExceptForAShortBurst() {
         var limits = new SnapshotLimits(4, 2 * MIB);
         assertThat(limits.sending.nanosAfter(MIB, -SECOND)).isEqualTo(SECOND / 2 - BURST_NANOS);
         assertThat(limits.sending.nanosAfter(MIB, -SECOND)).isEqualTo(SECOND - BURST_NANOS);
@@ -43,7 +43,7 @@ class SnapshotLimitsTest {
     }
 
     @Test
-    void byDefaultTheBandwidthIsWhatClientsLeave() {
+    void theDefaultBandwidthIsTheShareThatClientsLeaveUnused() {
         var limits = SnapshotLimits.read(TestSettings.with(Map.of()));
         var replicas = new LocalReplicas();
         limits.yieldTo(new ClientDelays(replicas, () -> SECOND, Runnable::run));
@@ -77,7 +77,7 @@ class SnapshotLimitsTest {
     }
 
     @Test
-    void withoutALimitNobodyWaits() {
+    void noTransferWaitsWithoutALimit() {
         var limits = new SnapshotLimits(4, 0);
         assertThat(limits.sending.nanosAfter(MIB, 0)).isZero();
         assertThat(limits.sending.nanosAfter(MIB, 0)).isZero();

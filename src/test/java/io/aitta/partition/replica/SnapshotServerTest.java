@@ -154,7 +154,7 @@ class SnapshotServerTest {
 
     /** The receiver has turned to the new primary, and its release was lost while this node was cut off. */
     @Test
-    void aSilentTransferOfAFormerPrimaryMakesWayForAnother() {
+    void aSilentTransferOfAFormerPrimaryYieldsToAnotherTransfer() {
         var start = new AfterRow(PARTITION, null);
         become(Status.Role.PRIMARY);
         byte[] after = ((Chunk) ask(1, null)).rows().lastRow();

@@ -100,7 +100,7 @@ class SplitTest {
     }
 
     @Test
-    void aSurvivorFromBeforeTheSplitsRepeatsThem() {
+    void aSurvivorFromBeforeTheSplitsRepeatsTheSplits() {
         splitAndReportPrimaries();
         for (var lost : List.of(n1, n2)) {
             lost.close();

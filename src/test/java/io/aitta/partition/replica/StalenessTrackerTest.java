@@ -8,12 +8,12 @@ class StalenessTrackerTest {
     private final StalenessTracker tracker = new StalenessTracker();
 
     @Test
-    void withoutEvidenceNothingIsProved() {
+    void freshnessIsNotProvedWithoutEvidence() {
         assertThat(tracker.isWithin(Long.MAX_VALUE, 100, 0)).isFalse();
     }
 
     @Test
-    void evidenceThatIsReachedProvesTheTimeAtWhichItWasAskedFor() {
+    void reachedEvidenceProvesFreshnessAsOfTheTimeOfItsRequest() {
         tracker.offer(10, 1_000, 10);
         assertThat(tracker.isWithin(500, 10, 1_500)).isTrue();
         assertThat(tracker.isWithin(500, 10, 1_501)).isFalse();
@@ -27,7 +27,7 @@ class StalenessTrackerTest {
     }
 
     @Test
-    void evidenceThatIsAlwaysALittleAheadIsReachedAllTheSame() {
+    void evidenceThatIsAlwaysSlightlyAheadIsStillReached() {
         // The replica is always one entry behind the index that the primary reports.
         for (long index = 1; index <= 100; index++) {
             tracker.offer(index, index * 10, index - 1);
@@ -36,7 +36,7 @@ class StalenessTrackerTest {
     }
 
     @Test
-    void olderEvidenceThatComesLateTakesNothingAway() {
+    void olderEvidenceThatArrivesLateDoesNotReduceFreshness() {
         tracker.offer(10, 1_000, 10);
         tracker.offer(8, 500, 10);
         assertThat(tracker.isWithin(100, 10, 1_100)).isTrue();

@@ -29,7 +29,7 @@ class WriteQueueTest {
     }
 
     @Test
-    void aWriteOfAnySizePassesAloneAndMeanwhileOtherQueuesStillTakeOneMebibyte() {
+    void aWriteOfAnySizeIsAdmittedAloneWhileOtherQueuesStillTakeOneMebibyte() {
         var node = new QueueMemory(new HeapPool(7 << 20));
         var large = node.newAccount(false);
         var other = node.newAccount(false);

@@ -17,7 +17,7 @@ class LaneSimulationTest {
     private static final int MAX_TO_FIND = 100;
 
     @Test
-    void keepsItsPromisesInEveryWorld() {
+    void allInvariantsHoldForEverySeed() {
         var single = Long.getLong("aitta.lanes.seed");
         long first = single != null ? single : Tier.firstSeed();
         long count = single != null ? 1 : Tier.seeds("aitta.lanes.seeds", 10, 80);

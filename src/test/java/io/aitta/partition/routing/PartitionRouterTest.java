@@ -115,7 +115,7 @@ class PartitionRouterTest {
     // ---- writes -------------------------------------------------------------------------------------------------
 
     @Test
-    void whatThePrimaryHasNotTakenOfABatchGoesBeforeLaterWrites() {
+    void theUnprocessedRestOfABatchIsSentBeforeLaterWrites() {
         var write = written(Acknowledgement.QUORUM, LONG, key("a"), key("b"), key("c"));
         assertThat(write.operations()).containsExactly(key("a"), key("b"), key("c"));
         router.write(PARTITION, key("d"), Acknowledgement.QUORUM, deadline(LONG));
@@ -172,7 +172,7 @@ class PartitionRouterTest {
     }
 
     @Test
-    void whenTheNodeIsLostItsBatchGoesToTheNewPrimaryAsItIs() {
+    void theBatchOfALostNodeIsResentUnchangedToTheNewPrimary() {
         var write = written(Acknowledgement.QUORUM, LONG, key("a"));
         placements.primary = Optional.of(N3);
         router.write(PARTITION, key("b"), Acknowledgement.QUORUM, deadline(LONG));
@@ -224,7 +224,7 @@ class PartitionRouterTest {
 
     /** A gRPC client has given up at its deadline, so a later attempt must not begin its write. */
     @Test
-    void aScriptIsSentAgainAfterItsDeadlineWithoutTheWritesOfImpatientCallers() {
+    void aScriptIsResentAfterItsDeadlineWithoutTheTimedOutWritesOfOtherCallers() {
         placements.primary = Optional.of(N2);
         var script = PartitionAccess.Write.toPartition(PARTITION, key("script")).withScript();
         var other = PartitionAccess.Write.toPartition(PARTITION, key("other"));
@@ -245,7 +245,7 @@ class PartitionRouterTest {
     }
 
     @Test
-    void aDeadlineThatHasPassedRejectsAllAtOnce() {
+    void aPassedDeadlineRejectsAllRequestsAtOnce() {
         placements.primary = Optional.of(N2);
         writeAll(PARTITION, List.of(key("a"), key("b")), Acknowledgement.QUORUM, System.nanoTime() - 1, responses);
         assertThat(responses.await(2)).allSatisfy(response -> assertThat(((Rejection) response).reason())
@@ -254,7 +254,7 @@ class PartitionRouterTest {
     }
 
     @Test
-    void aPartitionThatIsNotThereRejectsAllAtOnce() {
+    void anUnknownPartitionRejectsAllRequestsAtOnce() {
         var gone = new PartitionId("gone", 1, 0);
         writeAll(gone, List.of(key("a")), Acknowledgement.QUORUM, deadline(LONG), responses);
         assertThat(((Rejection) responses.await(1).get(0)).reason()).isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
@@ -374,13 +374,13 @@ class PartitionRouterTest {
     }
 
     @Test
-    void withoutABoundAnyLocalReplicaWillDo() {
+    void anyLocalReplicaServesAReadWithoutAStalenessBound() {
         local(Statuses.cutOff(3), 3);
         assertThat(values(read(ReadLevel.EVENTUAL)).index()).isEqualTo(3);
     }
 
     @Test
-    void withABoundAStrongReadThatPassedThroughProvesTheLocalReplicaFresh() {
+    void aForwardedStrongReadProvesTheLocalReplicaFreshForABoundedRead() {
         var store = local(Statuses.secondaryOf(N2, 9), 9).store();
         var bounded = new ReadLevel.Eventual(Duration.ofMinutes(5).toMillis());
 
@@ -399,7 +399,7 @@ class PartitionRouterTest {
     }
 
     @Test
-    void aWriteThatPassedThroughIsEvidenceToo() {
+    void aForwardedWriteAlsoProvesTheLocalReplicaFresh() {
         var store = (FakeStore) local(Statuses.secondaryOf(N2, 9), 9).store();
         var write = written(Acknowledgement.QUORUM, LONG, key("a"));
         respond(write, 10, "A");
@@ -413,7 +413,7 @@ class PartitionRouterTest {
     }
 
     @Test
-    void withABoundThatNobodyCanProveTheReadIsTooStale() {
+    void aReadWhoseStalenessBoundCannotBeProvedIsRejectedAsTooStale() {
         var front = KIT.<Replica.Command>createTestProbe();
         local(front, Statuses.cutOff(3), 3);
         var response = read(new ReadLevel.Eventual(1_000));
@@ -426,7 +426,7 @@ class PartitionRouterTest {
     }
 
     @Test
-    void withoutAReplicaHereTheLevelTravelsToOneThatHasIt() {
+    void aNodeWithoutAReplicaForwardsAReadWithItsLevel() {
         placements.primary = Optional.of(N3);
         read(new ReadLevel.Eventual(1_000));
         assertThat(remote.get(N3).expectMessageClass(Replica.Read.class).level())
@@ -466,7 +466,7 @@ class PartitionRouterTest {
     }
 
     @Test
-    void withoutAReplicaHereAndWithNoHolderInReachAllIsRejectedAtOnce() {
+    void requestsAreRejectedAtOnceIfNoReplicaIsLocalOrReachable() {
         placements.elsewhere = true;
         reachable(N2, false);
         reachable(N3, false);

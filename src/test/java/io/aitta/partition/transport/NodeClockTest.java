@@ -25,7 +25,7 @@ class NodeClockTest {
     }
 
     @Test
-    void aNodeGoesByItsOwnClockWhileItIsNearToThoseOfTheOthers() {
+    void aNodeUsesItsOwnClockWhileItIsCloseToTheOtherClocks() {
         clock.heard(N2, now + 300);
         clock.heard(N3, now + 400);
         now += 5_000;
@@ -33,7 +33,7 @@ class NodeClockTest {
     }
 
     @Test
-    void aClockThatIsFarAheadOfTheOthersIsHeldBackAtOnceAndRightAgainWhenItIsRight() {
+    void aClockFarAheadOfTheOthersIsHeldBackUntilItIsCorrected() {
         hearOthers();
         now += 60_000;
         wrongBy = DAY;
@@ -47,7 +47,7 @@ class NodeClockTest {
     }
 
     @Test
-    void aClockThatIsFarBehindTheOthersIsDrawnNearToThem() {
+    void aClockFarBehindTheOthersIsAdjustedTowardThem() {
         wrongBy = -DAY;
         hearOthers();
         assertThat(clock.millis()).isEqualTo(now - ERROR);
@@ -76,7 +76,7 @@ class NodeClockTest {
     }
 
     @Test
-    void oneWrongClockMisleadsNobodyElse() {
+    void oneWrongClockMisleadsNoOtherNode() {
         clock.heard(N2, now + DAY);
         clock.heard(N3, now);
         assertThat(clock.millis()).isEqualTo(now);
@@ -85,7 +85,7 @@ class NodeClockTest {
     }
 
     @Test
-    void ofTwoNodesNobodyKnowsWhichIsWrong() {
+    void aNodeKeepsItsOwnTimeIfItsOnlyPeerDisagrees() {
         clock.heard(N2, now + DAY);
         assertThat(clock.millis()).isEqualTo(now);
         clock.heard(N2, now - DAY);
@@ -140,7 +140,7 @@ class NodeClockTest {
     }
 
     @Test
-    void theLastNodeOfAClusterGoesByItsOwnClock() {
+    void theLastNodeOfAClusterUsesItsOwnClock() {
         clock.heard(N2, now);
         wrongBy = DAY;
         assertThat(clock.millis()).isEqualTo(now + ERROR);
@@ -149,7 +149,7 @@ class NodeClockTest {
     }
 
     @Test
-    void aSingleNodeGoesByItsOwnClock() {
+    void aSingleNodeUsesItsOwnClock() {
         wrongBy = DAY;
         assertThat(clock.isSure()).isTrue();
         assertThat(clock.millis()).isEqualTo(now + DAY);

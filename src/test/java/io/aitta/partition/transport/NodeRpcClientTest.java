@@ -67,7 +67,7 @@ class NodeRpcClientTest {
     }
 
     @Test
-    void aNodeThatCannotBeReachedIsNotAsked() {
+    void noRequestIsSentToAnUnreachableNode() {
         assertThat(ask(N2, "anybody?", LONG).join()).isEmpty();
         there.expectNoMessage(Duration.ofMillis(50));
     }
@@ -88,7 +88,7 @@ class NodeRpcClientTest {
 
     /** The loss is noticed while the request is on its way, and {@link NodeRpcClient#lost} was called before. */
     @Test
-    void aNodeThatIsLostWhileARequestBeginsDoesNotHoldItUp() {
+    void aNodeThatIsLostWhileARequestBeginsDoesNotDelayTheRequest() {
         reachable.add(N2);
         var response = calls.<String>ask(N2, ACTOR, LONG, replyTo -> {
                     reachable.remove(N2);
@@ -99,7 +99,7 @@ class NodeRpcClientTest {
     }
 
     @Test
-    void thisNodesOwnActorsAreAskedByNameWhetherOrNotItIsAMember() {
+    void localActorsAreCalledByNameWhetherOrNotTheNodeIsAMember() {
         KIT.spawn(
                 Behaviors.<Request>receiveMessage(request -> {
                     request.replyTo().tell("my " + request.text());

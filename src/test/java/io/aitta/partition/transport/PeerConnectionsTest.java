@@ -113,7 +113,7 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void aNodeWithoutACertificateOfTheClusterIsNotHeard() throws Exception {
+    void aNodeWithoutACertificateOfTheClusterIsRejected() throws Exception {
         var others = new TestCa(Files.createDirectory(dir.resolve("others")), "n1=127.0.0.1");
         var two = open(N2, 2, 0, Optional.of(ours.ofNode("n1")));
         for (var tls : List.of(Optional.of(others.ofNode("n1")), Optional.<NodeTls>empty())) {

@@ -99,7 +99,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void local_changes_are_delivered_in_order_from_any_index() throws Exception {
+    void localChangesAreDeliveredInOrderFromAnyIndex() throws Exception {
         holdOn(n1, store);
         for (int i = 0; i < 50; i++) {
             store.set("k" + i, "v");
@@ -118,7 +118,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_watcher_of_a_key_or_a_prefix_gets_nothing_else() {
+    void aWatcherOfAKeyOrAPrefixGetsNothingElse() {
         holdOn(n1, store);
         var one = new Follower(n1.access, P, 0, key("b1"));
         var prefix = new Follower(n1.access, P, 0, KeySpan.ofPrefix(ByteString.copyFromUtf8("b")));
@@ -139,7 +139,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_watcher_that_pauses_resumes_where_it_was() {
+    void aWatcherThatPausesResumesWhereItWas() {
         holdOn(n1, store);
         var follower = new Follower(n1.access, P, 0, KeySpan.ALL);
         follower.paused = true;
@@ -155,7 +155,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_request_for_trimmed_changes_is_rejected_with_the_oldest_retained_index() {
+    void aRequestForTrimmedChangesIsRejectedWithTheOldestRetainedIndex() {
         holdOn(n1, store);
         for (int i = 0; i < 20; i++) {
             store.set("k" + i, "v");
@@ -168,7 +168,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void changes_that_only_the_primary_retains_are_read_from_there() {
+    void changesThatOnlyThePrimaryRetainsAreReadFromThere() {
         var second = new FakeReplicaStore();
         holdOn(n2, second);
         holdOn(n1, store);
@@ -183,7 +183,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_node_without_a_replica_asks_another_one() throws Exception {
+    void aNodeWithoutAReplicaReadsFromAnotherNode() throws Exception {
         holdOn(n1, store);
         store.set("early", "v");
         assertThat(where(n2).index()).isEqualTo(1);
@@ -197,7 +197,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void many_watchers_of_a_remote_partition_share_one_request() throws Exception {
+    void manyWatchersOfARemotePartitionShareOneRequest() throws Exception {
         holdOn(n1, store);
         store.set("k", "v");
         assertThat(where(n2).index()).isEqualTo(1);
@@ -213,7 +213,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void when_the_node_that_is_asked_is_lost_another_one_continues() {
+    void anotherNodeTakesOverWhenTheSourceNodeIsLost() {
         var second = new FakeReplicaStore();
         holdOn(n1, store);
         holdOn(n2, second);
@@ -231,7 +231,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_replica_that_leaves_hands_its_watchers_on() {
+    void theWatchersOfALeavingReplicaContinueOnAnotherReplica() {
         var second = new FakeReplicaStore();
         var follower = followHereWithACopyOn(second);
         cluster.holders.remove(n1.id);
@@ -243,7 +243,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void while_the_local_disk_hangs_another_node_serves_the_changes() {
+    void whileTheLocalDiskHangsAnotherNodeServesTheChanges() {
         var second = new FakeReplicaStore();
         var follower = followHereWithACopyOn(second);
         FakeReplicas.stall(n1.replicas, true);
@@ -253,7 +253,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void while_the_local_binlog_has_failed_another_node_serves_the_changes() {
+    void whileTheLocalBinlogHasFailedAnotherNodeServesTheChanges() {
         var second = new FakeReplicaStore();
         var follower = followHereWithACopyOn(second);
         n1.failBinlogs();
@@ -263,7 +263,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void replicas_of_other_nodes_that_get_no_new_entries_are_passed_by() {
+    void remoteReplicasThatGetNoNewEntriesAreBypassed() {
         var n4 = new ChangeNode("n4", cluster, KIT);
         var third = new FakeReplicaStore();
         store.set("k", "v");
@@ -282,7 +282,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_node_that_is_cut_off_ends_its_watches() {
+    void aNodeThatIsCutOffEndsItsWatches() {
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
         holdOn(hasty, store);
         holdOn(n2, new FakeReplicaStore());
@@ -296,7 +296,7 @@ class ChangeTailTest {
 
     /** Otherwise a watch of a table could not even begin while one of its partitions has no majority. */
     @Test
-    void without_a_majority_existing_changes_are_delivered_before_the_watch_fails() throws Exception {
+    void withoutAMajorityExistingChangesAreDeliveredBeforeTheWatchFails() throws Exception {
         store.set("k", "v");
         store.set("k", "w");
         for (var node : List.of(n1, n2)) {
@@ -311,7 +311,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_watcher_that_pauses_while_the_replica_leaves_continues_with_another() {
+    void aWatcherThatPausesWhileTheReplicaLeavesContinuesOnAnotherReplica() {
         var second = new FakeReplicaStore();
         holdOn(n1, store);
         holdOn(n2, second);
@@ -333,7 +333,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_replica_that_lags_behind_the_token_is_waited_for() {
+    void aReplicaThatLagsBehindTheTokenIsWaitedFor() {
         holdOn(n1, store);
         store.set("k1", "v");
         var follower = new Follower(n1.access, P, 3, KeySpan.ALL);
@@ -345,7 +345,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_replica_that_lags_for_long_is_passed_by_and_taken_again_when_it_has_caught_up() {
+    void aReplicaThatLagsForLongIsBypassedUntilItHasCaughtUp() {
         var second = new FakeReplicaStore();
         holdOn(n2, store);
         holdOn(n1, second);
@@ -368,7 +368,7 @@ class ChangeTailTest {
      * changes since then.
      */
     @Test
-    void a_watch_starts_at_another_node_while_the_local_replica_waits_for_its_first_snapshot() throws Exception {
+    void aWatchStartsOnAnotherNodeWhileTheLocalReplicaAwaitsItsFirstSnapshot() throws Exception {
         var copy = new FakeReplicaStore();
         holdOn(n2, store);
         holdOn(n1, copy);
@@ -391,7 +391,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_token_beyond_the_log_does_not_hinder_other_watchers() {
+    void aTokenBeyondTheLogDoesNotHinderOtherWatchers() {
         holdOn(n1, store);
         store.set("k", "v");
         var forged = new Follower(n2.access, P, Long.MAX_VALUE, KeySpan.ALL);
@@ -404,7 +404,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_new_watch_works_after_a_forced_recovery_has_shortened_the_log() throws Exception {
+    void aNewWatchWorksAfterAForcedRecoveryHasShortenedTheLog() throws Exception {
         var survivor = new FakeReplicaStore();
         holdOn(n1, store);
         holdOn(n2, survivor);
@@ -424,7 +424,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_dropped_table_ends_its_watches() {
+    void aDroppedTableEndsItsWatches() {
         holdOn(n1, store);
         var here = new Follower(n1.access, P, 0, KeySpan.ALL);
         var there = new Follower(n2.access, P, 0, KeySpan.ALL);
@@ -438,7 +438,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void without_any_source_the_watch_is_rejected_after_a_while() {
+    void withoutAnySourceTheWatchIsRejectedAfterAWhile() {
         cluster.holders.add(n2.id);
         cluster.lose(n2);
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
@@ -447,7 +447,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void while_the_local_disk_hangs_a_node_that_comes_back_serves_the_changes() throws Exception {
+    void whileTheLocalDiskHangsANodeThatComesBackServesTheChanges() throws Exception {
         var second = new FakeReplicaStore();
         var follower = followHereWithACopyOn(second);
         cluster.lose(n2);
@@ -461,7 +461,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void corrupt_changes_of_the_only_replica_end_only_the_watch_that_needs_them() throws Exception {
+    void corruptChangesOfTheOnlyReplicaEndOnlyTheWatchThatNeedsThem() throws Exception {
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
         var current = followAfterCorruptChanges(hasty);
         var late = new Follower(hasty.access, P, 0, KeySpan.ALL);
@@ -473,7 +473,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void corrupt_changes_of_the_only_replica_end_only_that_watch_on_another_node_too() {
+    void corruptChangesOfTheOnlyReplicaEndOnlyThatWatchOnAnotherNodeToo() {
         holdOn(n1, store);
         store.corruptUpTo(store.set("k", "v"));
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
@@ -488,7 +488,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void changes_that_are_corrupt_on_one_node_are_read_from_another() {
+    void changesThatAreCorruptOnOneNodeAreReadFromAnother() {
         var second = new FakeReplicaStore();
         holdOn(n1, store);
         holdOn(n2, second);
@@ -499,7 +499,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void another_node_that_asks_for_corrupt_changes_does_not_stop_the_watchers_here() throws Exception {
+    void aRemoteRequestForCorruptChangesDoesNotStopLocalWatchers() throws Exception {
         var current = followAfterCorruptChanges(n1);
         var late = new Follower(new ChangeNode("n4", cluster, KIT, Duration.ofMillis(100)).access, P, 0, KeySpan.ALL);
         await(() -> assertThat(store.failedReads()).isPositive());
@@ -519,7 +519,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_watcher_without_matching_changes_gets_progress_notifications() {
+    void aWatcherWithoutMatchingChangesGetsProgressNotifications() {
         holdOn(n1, store);
         var follower = new Follower(n1.access, P, 0, key("other"));
         for (int i = 0; i < 3 * ChangeWaiters.PROGRESS_ENTRIES; i++) {
@@ -531,7 +531,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_waiting_watcher_costs_no_reads_and_a_canceled_one_gets_nothing() throws Exception {
+    void aWaitingWatcherCostsNoReadsAndACanceledOneGetsNothing() throws Exception {
         holdOn(n1, store);
         store.set("k", "v");
         var idle = new ArrayList<Follower>();

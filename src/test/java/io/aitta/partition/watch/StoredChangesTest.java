@@ -132,7 +132,7 @@ class StoredChangesTest {
     }
 
     @Test
-    void replaying_all_changes_locally_or_remotely_yields_the_stored_content_of_any_span() {
+    void replayingAllChangesYieldsTheStoredContentOfAnySpan() {
         var part = KeySpan.ofPrefix(ByteString.copyFromUtf8("b"));
         var key = KeySpan.ofKey(ByteString.copyFromUtf8("a2"));
         var followers = new ArrayList<Follower>();
@@ -161,7 +161,7 @@ class StoredChangesTest {
     }
 
     @Test
-    void the_remaining_changes_are_delivered_from_any_index() {
+    void theRemainingChangesAreDeliveredFromAnyIndex() {
         for (int i = 0; i < 60; i++) {
             write();
         }
@@ -176,7 +176,7 @@ class StoredChangesTest {
     }
 
     @Test
-    void a_request_for_trimmed_changes_is_rejected_with_the_oldest_index() {
+    void aRequestForTrimmedChangesIsRejectedWithTheOldestIndex() {
         for (int i = 0; i < 300; i++) {
             write();
         }

@@ -29,7 +29,7 @@ class BinlogCodecTest {
     }
 
     @Test
-    void aCheckpointKeepsThemToo() {
+    void aCheckpointKeepsTheBallotAndTheLossOfTheVote() {
         var state = new BinlogState()
                 .evolve(new BinlogEvent.Bootstrapped(Membership.ofVoters(N1, N2)))
                 .evolve(BALLOT)

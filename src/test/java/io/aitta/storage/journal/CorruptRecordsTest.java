@@ -175,14 +175,14 @@ class CorruptRecordsTest {
     }
 
     @Test
-    void aRowThatTheCheckpointAndTheStoreHaveIsDiscardedWithTheHistoryBeforeIt() throws IOException {
+    void aCorruptRowCoveredByTheCheckpointIsDiscardedWithTheHistoryBeforeIt() throws IOException {
         withEachBitOf("vote", () -> assertContinues(0, 0, "Row 2 of the binlog a is corrupt"));
         withEachBitOf("applied", () -> assertContinues(2, 2, "Row 3 of the binlog a is corrupt"));
         assertContinues(2, 2, "no longer used");
     }
 
     @Test
-    void soIsOneThatHasLostASector() throws IOException {
+    void aRowThatHasLostASectorIsDiscardedIfTheCheckpointCoversIt() throws IOException {
         var content = whole.clone();
         Arrays.fill(content, 1024, 1536, (byte) 0);
         use(content);

@@ -72,7 +72,7 @@ abstract class JournalContract {
     }
 
     @Test
-    void eventsAndSnapshotsAreThereAfterARestart() {
+    void eventsAndSnapshotsSurviveARestart() {
         assertThat(add("a", 3, 100)).isEqualTo(3);
         assertThat(add("b", 12, 100)).isEqualTo(12);
         restart();
@@ -93,7 +93,7 @@ abstract class JournalContract {
     }
 
     @Test
-    void aPurgedBinlogContinuesWhereItWasAfterARestart() {
+    void aPurgedBinlogKeepsItsPositionAfterARestart() {
         add("a", 600, 10);
         add("b", 5, 10);
         Rig.await(journal.binlogs().purge("a", 590));
@@ -175,7 +175,7 @@ abstract class JournalContract {
     }
 
     @Test
-    void aDroppedReplicaIsAsIfItHadNeverBeen() {
+    void aDroppedReplicaLeavesNoTrace() {
         add("a", 300, 10);
         add("b", 2, 10);
         Rig.await(journal.binlogs().drop("a"));

@@ -50,7 +50,7 @@ class JournalFailureTest {
      */
     @ParameterizedTest
     @ValueSource(strings = {"segments", "h2"})
-    void afterAFailedFsyncNothingIsAcknowledgedUntilItsDataWasDiscardedOrTheDatabaseReopened(String backend)
+    void nothingIsAcknowledgedAfterAFailedFsyncUntilTheJournalHasRecovered(String backend)
             throws Exception {
         var config = Rig.config(backend, directory.resolve("other"));
         var failNextFsync = new AtomicBoolean();
@@ -134,7 +134,7 @@ class JournalFailureTest {
     }
 
     @Test
-    void whileTheDiskHangsTheJournalReportsForHowLongWithoutBlocking() {
+    void theJournalReportsTheDurationOfADiskHangWithoutBlocking() {
         writeSome(50);
         awaitBusy(0);
         CompletableFuture<Void> queued;

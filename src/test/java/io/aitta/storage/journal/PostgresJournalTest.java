@@ -63,7 +63,7 @@ class PostgresJournalTest extends JournalContract {
     }
 
     @Test
-    void allThatWasAcknowledgedIsThereAfterTheDatabaseCrashedAndTheJournalConnectsAgain() throws Exception {
+    void acknowledgedRowsSurviveADatabaseCrashAndTheJournalReconnects() throws Exception {
         try (Journal journal = Rig.open(config())) {
             for (int i = 1; i <= 20; i++) {
                 Rig.await(Rig.write(journal, "a", i, new byte[10]));

@@ -113,7 +113,7 @@ class SegmentCleanerTest {
     }
 
     @Test
-    void lowDiskSpaceFreesWhatWouldNotBeWorthItOtherwise() throws IOException {
+    void lowDiskSpaceMakesTheCleanerCompactMostlyLiveSegments() throws IOException {
         for (int i = 0; i < 100; i++) {
             write("kept", ROW_BYTES);
             write("dropped", ROW_BYTES / 2);

@@ -85,7 +85,7 @@ class SegmentJournalTest extends JournalContract {
     }
 
     @Test
-    void theWritesOfAllReplicasShareOneFsyncAndABadOneFailsAlone(@TempDir Path own) {
+    void theWritesOfAllReplicasShareOneFsyncAndAnInvalidWriteFailsAlone(@TempDir Path own) {
         var fsyncs = new AtomicInteger();
         try (var journal = Rig.openIntercepted(
                 Rig.segments(own), operation -> fsyncs.addAndGet(operation.equals("sync") ? 1 : 0) >= 0)) {

@@ -32,7 +32,7 @@ class SegmentPluginsTckTest {
     Path directory;
 
     @TestFactory
-    Stream<DynamicTest> journal() {
+    Stream<DynamicTest> theJournalPassesPekkosTck() {
         return run(config -> new JavaJournalSpec(config) {
             @Override
             public CapabilityFlag supportsRejectingNonSerializableObjects() {
@@ -42,7 +42,7 @@ class SegmentPluginsTckTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> snapshotStore() {
+    Stream<DynamicTest> theSnapshotStorePassesPekkosTck() {
         return run(JavaSnapshotStoreSpec::new);
     }
 

@@ -87,7 +87,7 @@ class ApplyPropertyTest {
     }
 
     @Property(tries = 60, shrinking = ShrinkingMode.BOUNDED)
-    void everyReplicaComesToTheSameState(
+    void everyReplicaReachesTheSameState(
             @ForAll("entries") List<Entry> entries,
             @ForAll @IntRange(max = 30) int snapshotAt,
             @ForAll @IntRange(max = 30) int flushAt,
@@ -99,7 +99,7 @@ class ApplyPropertyTest {
     }
 
     @Property(tries = 100, shrinking = ShrinkingMode.BOUNDED)
-    void everyKindOfOperationGivesTheSameStateAndItsChangesLeadThere(
+    void replicasAndTheChangeFeedReachTheSameStateForEveryKindOfOperation(
             @ForAll("entriesOfAllKinds") List<Entry> entries,
             @ForAll @IntRange(max = 30) int snapshotAt,
             @ForAll @IntRange(max = 30) int flushAt,

@@ -66,7 +66,7 @@ class ContentDigestTest {
     }
 
     @Test
-    void theDataIdDoesNotCount() {
+    void theDataIdDoesNotAffectTheDigest() {
         Planted.value(other, "b", "2");
         assertThat(other.applyState().getDataId())
                 .isGreaterThan(one.applyState().getDataId());
@@ -74,7 +74,7 @@ class ContentDigestTest {
     }
 
     @Test
-    void aDifferenceIsFoundWhereItIs() {
+    void aDifferenceChangesOnlyTheDigestOfItsOwnPart() {
         var content = read(one, 1 << 20);
         Planted.value(other, "b", "3");
         var value = read(other, 1 << 20);

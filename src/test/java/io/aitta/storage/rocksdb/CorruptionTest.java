@@ -45,17 +45,17 @@ class CorruptionTest {
     }
 
     @Test
-    void byARead() {
+    void corruptionIsDetectedByARead() {
         assertFoundBy(replica -> replica.get(FakeStore.gets("key 50", "key 70"), 0));
     }
 
     @Test
-    void byAWriteThatReadsTheOldValue() {
+    void corruptionIsDetectedByAWriteThatReadsTheOldValue() {
         assertFoundBy(replica -> Writes.apply(replica, TestOperations.increment(Writes.utf8("key 50"), 1, 0, null)));
     }
 
     @Test
-    void byASnapshot() {
+    void corruptionIsDetectedByASnapshot() {
         assertFoundBy(replica -> {
             try (var view = replica.view()) {
                 view.next(null, 1 << 20);
@@ -64,7 +64,7 @@ class CorruptionTest {
     }
 
     @Test
-    void byACompactionAfterWhichARestartIsNotAskedFor() {
+    void corruptionIsDetectedByACompactionAndRequestsNoRestart() {
         try (var watch = new DiskMonitor(store, List.of(directory), 0, 0, space -> {})) {
             // Files that do not overlap would be moved to the last level without being read.
             store.replica(PARTITION).apply(101, 1, nextEntry);
@@ -86,7 +86,7 @@ class CorruptionTest {
     }
 
     @Test
-    void butOtherFailuresAreNot() {
+    void otherFailuresAreNotReportedAsCorruption() {
         store.close();
         assertThatThrownBy(store::flush).isInstanceOf(StoreException.class);
         assertThat(corruption.isFound()).isFalse();

@@ -35,7 +35,7 @@ class DiskMonitorTest {
     }
 
     @Test
-    void lowSpaceIsReportedWithHowMuchIsLeft() {
+    void lowSpaceIsReportedWithTheRemainingAmount() {
         try (var store = open(dir.resolve("store"));
                 var watch = new DiskMonitor(store, List.of(dir), Long.MAX_VALUE, Long.MAX_VALUE, space -> {})) {
             Await.until("low space", () -> watch.trouble().isPresent());

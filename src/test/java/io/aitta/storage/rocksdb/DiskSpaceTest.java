@@ -17,7 +17,7 @@ class DiskSpaceTest {
     }
 
     @Test
-    void aDiskThatWasFullStaysSoUntilThereIsEnoughSpace() {
+    void aFullDiskCountsAsFullUntilThereIsEnoughSpace() {
         assertThat(DiskSpace.LOW.with(9, LEAST, RESERVE)).isEqualTo(DiskSpace.NONE);
         assertThat(DiskSpace.NONE.with(11, LEAST, RESERVE)).isEqualTo(DiskSpace.NONE);
         assertThat(DiskSpace.NONE.with(124, LEAST, RESERVE)).isEqualTo(DiskSpace.NONE);
@@ -25,7 +25,7 @@ class DiskSpaceTest {
     }
 
     @Test
-    void withoutAReserveThereIsAlwaysEnough() {
+    void spaceIsNeverLowWithoutAReserve() {
         assertThat(DiskSpace.ENOUGH.with(0, 0, 0)).isEqualTo(DiskSpace.ENOUGH);
     }
 }

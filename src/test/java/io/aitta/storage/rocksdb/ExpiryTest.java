@@ -64,7 +64,7 @@ class ExpiryTest {
     }
 
     @Test
-    void whatHasExpiredIsRemovedTheEarliestFirstUpToTheLimit() {
+    void expiredKeysAreRemovedEarliestFirstUpToTheLimit() {
         for (int i = 0; i < 5; i++) {
             set(1000, "key-" + i, 10 + i);
         }
@@ -81,7 +81,7 @@ class ExpiryTest {
     }
 
     @Test
-    void anEntryOfATimeThatItsKeyHasNoMoreIsTakenOutAndTheKeyStays() {
+    void aStaleExpiryEntryIsRemovedAndItsKeyIsKept() {
         set(1000, "longer", 10);
         set(1001, "longer", 500);
         set(1000, "for ever", 10);
@@ -96,7 +96,7 @@ class ExpiryTest {
     }
 
     @Test
-    void anEntryBehindThoseThatWereRemovedIsFoundThoughItIsWrittenLater() {
+    void anExpiryEntryWrittenBehindAlreadyRemovedEntriesIsFound() {
         for (int i = 0; i < 100; i++) {
             set(1000, "key-" + i, 10);
         }
@@ -135,7 +135,7 @@ class ExpiryTest {
     }
 
     @Test
-    void aKeyWhoseTimeToLiveIsRenewedHasOneEntryInTheIndexAndNoneWhenItIsDeleted() {
+    void aKeyWithARenewedTimeToLiveHasOneIndexEntryUntilItIsDeleted() {
         for (int i = 0; i < 100; i++) {
             set(1000 + i, "renewed by set", 500);
             apply(

@@ -77,7 +77,7 @@ class HashesTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 128, 129, 3000})
-    void fewAndManyFieldsGoWithTheirKey(int fields) {
+    void smallAndLargeHashesLoseTheirFieldsWithTheirKey(int fields) {
         apply(replica, many("h", fields), hash("g", Map.of("f", "1")), hash("h0", Map.of("f", "1")));
         apply(replica, set("h", "value"));
         assertThat(fields()).containsOnlyKeys("g", "h0");
@@ -89,7 +89,7 @@ class HashesTest {
     }
 
     @Test
-    void aRemovedRangeTakesTheFieldsOfItsKeysAndNoOthers() {
+    void aRangeDeletionRemovesOnlyTheFieldsOfItsKeys() {
         for (String key : List.of("a", "a\0", "a\0b", "b", "b\0", "c")) {
             apply(replica, hash(key, Map.of("\0", "1", "f", "2")));
         }
@@ -172,7 +172,7 @@ class HashesTest {
     }
 
     @Test
-    void thePackedRowsOfAHashAreReadInOnePageWithItsKeyAndAreNoRowsOfTheStore() {
+    void thePackedRowsOfAHashAreReadWithItsKeyAndAreNotStoredSeparately() {
         apply(replica, Commands.writePacked("hset", "{h}1", "a", 1, "b", 2, "c", 3), many("{h}2", 1));
         try (var view = replica.view()) {
             var separate = view.everything(null, 1, 1 << 20);

@@ -119,7 +119,7 @@ class OrderedIndexTest {
     }
 
     @Test
-    void aSplitLeavesNothingOfIt() {
+    void aSplitRemovesTheOrderedIndex() {
         Entries.split(indexed, 1, SlotRange.evenPart(1, 2));
         Entries.split(plain, 1, SlotRange.evenPart(1, 2));
         for (int half = 0; half < 2; half++) {

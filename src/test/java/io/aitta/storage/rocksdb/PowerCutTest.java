@@ -24,7 +24,7 @@ class PowerCutTest {
     Path copies;
 
     @Test
-    void applyStatesAndDataAgreeWhateverIsLeft() {
+    void applyStatesAndDataAgreeAfterAnyPowerCut() {
         var random = new Random(11);
         // Small buffers are flushed often, at times that the test does not choose.
         try (var store = RocksStore.open(directory, 1 << 20, 256 << 10)) {

@@ -78,7 +78,7 @@ class ReadCostTest {
     }
 
     @Test
-    void valuesThatAreNotAskedForAreNotInMemoryTogether() throws RocksDBException {
+    void valuesThatAreNotRequestedAreNotInMemoryTogether() throws RocksDBException {
         Writes.apply(replica, Writes.set("v", new byte[100_000]));
         var get = Commands.read(Commands.command("strlen", "v"));
         var outcomes = replica.get(Collections.nCopies(10, get), 1);

@@ -67,7 +67,7 @@ class RocksStoreTest {
     }
 
     @Test
-    void aReplicaCanBeMadeWhileAnotherOneIsDropped() throws Exception {
+    void aReplicaCanBeCreatedWhileAnotherReplicaIsDropped() throws Exception {
         var engine = Engine.open(directory, 8 << 20, 4 << 20, new Corruption());
         var threads = Executors.newCachedThreadPool();
         try (var store = RocksStore.open(engine, Duration.ofSeconds(5))) {
@@ -101,7 +101,7 @@ class RocksStoreTest {
     }
 
     @Test
-    void whatIsAppliedIsReadWithItsVersionAndIsThereAfterARestart() {
+    void anAppliedValueIsReadWithItsVersionAndSurvivesARestart() {
         try (var store = open(directory)) {
             var replica = store.replica(P);
             assertThat(replica.applyState().getAppliedIndex()).isZero();
@@ -177,7 +177,7 @@ class RocksStoreTest {
     }
 
     @Test
-    void noPartitionSeesAnothersRowsWhateverTheirNames() {
+    void noPartitionSeesTheRowsOfAnotherPartitionWhateverTheirNames() {
         var ids = List.of(
                 new PartitionId("a", 1, 1),
                 new PartitionId("a", 1, 10),
@@ -200,7 +200,7 @@ class RocksStoreTest {
     }
 
     @Test
-    void keysAndValuesOfEverySizeUpToTheLimits() {
+    void keysAndValuesOfEverySizeUpToTheLimitsAreStored() {
         var longest = "k".repeat(1024);
         var largest = new byte[512 * 1024];
         new Random(1).nextBytes(largest);
@@ -242,7 +242,7 @@ class RocksStoreTest {
     /** Large buffers leave so few files that RocksDB would see no reason to compact them by itself. */
     @ParameterizedTest
     @ValueSource(longs = {1 << 20, 128 << 20})
-    void aDroppedPartitionsSpaceComesBackAndItsNeighboursStay(long writeBufferBytes) throws Exception {
+    void aDroppedPartitionsSpaceIsReclaimedAndItsNeighboursAreKept(long writeBufferBytes) throws Exception {
         var other = new PartitionId("t", 1, 1);
         try (var store = RocksStore.open(directory, 8 << 20, writeBufferBytes)) {
             fill(store.replica(P), 24);
@@ -266,7 +266,7 @@ class RocksStoreTest {
     }
 
     @Test
-    void aPartitionMadeAgainStartsEmptyAndTheDroppedOneIsNotToBeUsed() {
+    void aRecreatedPartitionStartsEmptyAndItsDroppedReplicaIsUnusable() {
         try (var store = open(directory)) {
             var dropped = store.replica(P);
             apply(dropped, set("k", "old", stamp("client", 1)));

@@ -276,7 +276,7 @@ class RowCacheTest {
     }
 
     @Test
-    void memoryIsBoundedWithManyReplicasAndLargeEntriesAlthoughTheBackgroundIsStuck() {
+    void memoryIsBoundedForManyReplicasAndLargeEntriesWhileWriteBackIsStuck() {
         open(NEVER);
         for (int i = 0; i < 1_000; i++) {
             var replica = store.replica(P.sibling(i % 20));

@@ -54,7 +54,7 @@ class ScanPropertyTest {
     record Cell(ByteString key, ByteString value, int timeToLive) {}
 
     @Property(tries = 300)
-    void pagesTogetherAreWhatASortedMapHolds(
+    void allPagesTogetherMatchASortedMap(
             @ForAll("cells") List<Cell> cells,
             @ForAll("spans") KeySpan span,
             @ForAll("keys") ByteString after,

@@ -107,7 +107,7 @@ class SnapshotTest {
     }
 
     @Test
-    void aChunkHoldsAboutTheBytesAskedForAndAtLeastOneRow() {
+    void aChunkHoldsAboutTheRequestedBytesAndAtLeastOneRow() {
         apply(from, set("large", new byte[16_000]));
         try (var snapshot = from.view()) {
             var tiny = chunks(snapshot, 1);
@@ -130,7 +130,7 @@ class SnapshotTest {
     }
 
     @Test
-    void theLastChunkSaysSoEvenWhenThereIsNothing() {
+    void theLastChunkIsMarkedEvenIfItIsEmpty() {
         try (var snapshot = store.replica(new PartitionId("t", 1, 2)).view()) {
             var only = snapshot.next(null, 1000);
             assertThat(only.isLast()).isTrue();
@@ -178,7 +178,7 @@ class SnapshotTest {
     }
 
     @Test
-    void aNewStagingDiscardsAnOlder() {
+    void aNewStagingDiscardsAnOlderStaging() {
         try (var snapshot = from.view()) {
             var old = to.stage();
             old.write(snapshot.next(null, 1 << 20));
@@ -198,7 +198,7 @@ class SnapshotTest {
 
     /** The actor that fetched the old snapshot may still be writing a chunk when the next snapshot begins. */
     @Test
-    void whatIsJustWrittenForAnOldStagingIsNotInTheNextOne() {
+    void aConcurrentWriteToAnOldStagingDoesNotReachTheNextStaging() {
         apply(
                 from,
                 IntStream.range(0, 5_000).mapToObj(i -> set("key-" + i, "x")).toArray(byte[][]::new));
@@ -229,7 +229,7 @@ class SnapshotTest {
     }
 
     @Test
-    void whatAnUnfinishedStagingLeftIsGoneAfterARestart() {
+    void theLeftoversOfAnUnfinishedStagingAreGoneAfterARestart() {
         try (var snapshot = from.view()) {
             to.stage().write(snapshot.next(null, 1 << 20));
         }
@@ -242,7 +242,7 @@ class SnapshotTest {
     }
 
     @Test
-    void installingIsOneStepForAPowerCut(@TempDir Path copies) {
+    void installingIsAtomicAcrossAPowerCut(@TempDir Path copies) {
         try (var snapshot = from.view()) {
             var staging = to.stage();
             chunks(snapshot, 100).forEach(staging::write);

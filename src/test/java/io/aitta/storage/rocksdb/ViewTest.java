@@ -83,7 +83,7 @@ class ViewTest {
     }
 
     @Test
-    void pagesEndAtTheirLimitsAndSayWhereToResume() {
+    void pagesEndAtTheirLimitsAndHaveAResumePosition() {
         apply(replica, set("a", "1"), set("b", "2"), set("c", new byte[1000]), set("d", "4"));
         try (var view = replica.view()) {
             var rows = view.scan(IN_ORDER, null, ALL_KEYS, 3, 10_000, false, 1);
@@ -104,7 +104,7 @@ class ViewTest {
     }
 
     @Test
-    void whatIsExpiredOrNotWantedIsPassedOverAndKeysComeAloneIfAsked() {
+    void aScanSkipsExpiredAndFilteredKeysAndOmitsValuesOnRequest() {
         Entries.apply(
                 replica,
                 1000,

@@ -21,7 +21,7 @@ class DiskSpacePlanningTest {
             .spaceFor("n4", 1);
 
     @Test
-    void balancingGivesANodeWhatFitsAndTheRestWhenThereIsSpace() {
+    void balancingFillsANodeAsFarAsItsSpaceAllowsAndContinuesLater() {
         world.balance("t").settle();
         assertThat(world.voters("t")).containsEntry("n4", 1);
         assertThat(world.plan().shortages()).containsExactly(shortage(MOVE_CAUSE_BALANCE, 2));
@@ -60,7 +60,7 @@ class DiskSpacePlanningTest {
     }
 
     @Test
-    void aDrainLeavesWhatDoesNotFitWhereItIs() {
+    void aDrainLeavesReplicasInPlaceThatFitNowhereElse() {
         world.drain("n1").settle();
         assertThat(world.voters("t")).containsEntry("n4", 1).containsEntry("n1", 3);
         assertThat(world.plan().shortages()).containsExactly(shortage(MOVE_CAUSE_DRAIN, 3));

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 class PlacementTest {
     @Property(tries = 2000)
-    void noPartitionHasTwoReplicasOnANodeNorMoreInAZoneThanItMust(
+    void theReplicasOfAPartitionAreOnDistinctNodesAndSpreadEvenlyOverZones(
             @ForAll("clusters") List<Candidate> nodes,
             @ForAll @IntRange(min = 1, max = 7) int replicas,
             @ForAll @IntRange(min = 1, max = 70) int partitions) {
@@ -51,7 +51,7 @@ class PlacementTest {
     }
 
     @Property(tries = 1000)
-    void replicasFollowTheWeightsWithinOneWhereZonesDoNotStandInTheWay(
+    void replicasFollowTheWeightsWithinOneInASingleZone(
             @ForAll("oneZone") List<Candidate> nodes,
             @ForAll @IntRange(min = 1, max = 5) int replicas,
             @ForAll @IntRange(min = 1, max = 200) int partitions) {
@@ -77,7 +77,7 @@ class PlacementTest {
     }
 
     @Property(tries = 1000)
-    void preferredPrimariesFollowTheWeightsWithinOneWhereEveryNodeHoldsEverything(
+    void preferredPrimariesFollowTheWeightsWithinOneIfAllNodesHoldAllPartitions(
             @ForAll("oneZone") List<Candidate> nodes, @ForAll @IntRange(min = 1, max = 200) int partitions) {
         List<Candidate> usable = usable(nodes);
         Assume.that(!usable.isEmpty() && usable.size() <= 7);
@@ -88,7 +88,7 @@ class PlacementTest {
     }
 
     @Property(tries = 500)
-    void theSameInputGivesTheSamePlacesInWhateverOrderNodesAreNamed(
+    void thePlacementDoesNotDependOnTheOrderOfTheNodes(
             @ForAll("clusters") List<Candidate> nodes, @ForAll @IntRange(min = 1, max = 3) int replicas) {
         var shuffled = new ArrayList<>(nodes);
         java.util.Collections.shuffle(shuffled, new Random(nodes.hashCode()));
@@ -96,7 +96,7 @@ class PlacementTest {
     }
 
     @Test
-    void weightsOneTwoSevenAreSharedOutInThatProportion() {
+    void weightsOneTwoSevenGetProportionalShares() {
         var nodes = List.of(node("n1", "a", 1), node("n2", "a", 2), node("n3", "a", 7));
         assertThat(replicasOf(place(nodes, 1, 100)))
                 .containsExactlyInAnyOrderEntriesOf(Map.of(id("n1"), 10, id("n2"), 20, id("n3"), 70));
@@ -108,7 +108,7 @@ class PlacementTest {
     }
 
     @Test
-    void threeReplicasInTwoZonesAreTwoAndOne() {
+    void threeReplicasInTwoZonesAreSplitTwoToOne() {
         var nodes = List.of(node("n1", "a", 1), node("n2", "a", 1), node("n3", "b", 1), node("n4", "b", 1));
         for (List<NodeId> place : place(nodes, 3, 64)) {
             long inA = place.stream()
@@ -128,7 +128,7 @@ class PlacementTest {
     }
 
     @Test
-    void manySmallTablesComeOutInProportion() {
+    void manySmallTablesAreDistributedProportionally() {
         var carried = new HashMap<NodeId, Integer>();
         var led = new HashMap<NodeId, Integer>();
         var weights = Map.of(id("n1"), 1, id("n2"), 2, id("n3"), 7);
@@ -162,7 +162,7 @@ class PlacementTest {
     }
 
     @Test
-    void theWorkOfALostNodeFallsToMany() {
+    void theLoadOfALostNodeSpreadsOverManyNodes() {
         List<Candidate> nodes = equalNodes(10, 1);
         var followers = new HashSet<NodeId>();
         for (List<NodeId> place : place(nodes, 3, 512)) {
@@ -174,7 +174,7 @@ class PlacementTest {
     }
 
     @Test
-    void withMoreReplicasThanZonesTheWorkOfALostNodeStillFallsToAll() {
+    void theLoadOfALostNodeSpreadsOverAllNodesEvenWithMoreReplicasThanZones() {
         List<Candidate> nodes = equalNodes(18, 3);
         var places = place(nodes, 4, 180);
         for (Candidate one : nodes) {

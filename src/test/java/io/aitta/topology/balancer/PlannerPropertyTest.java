@@ -41,7 +41,7 @@ class PlannerPropertyTest {
     }
 
     @Property(tries = 400)
-    void plansWithZonesAreSafeAndConvergeAndLeaveNoVoterOutsideThatFitsInside(@ForAll long seed) {
+    void plansWithZonesAreSafeAndConvergeToVotersInsideTheirZones(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = messy(random);
         for (String table : List.copyOf(world.tables())) {
@@ -94,7 +94,7 @@ class PlannerPropertyTest {
     }
 
     @Property(tries = 600)
-    void balancingTakesExactlyAsFewMovesAsThereCanBeHoweverManyAreDoneAtOnce(@ForAll long seed) {
+    void balancingTakesTheMinimumNumberOfMovesAtAnyConcurrency(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(4), 1 + random.nextInt(6));
         int fewest = fewestMoves(world, "t");

@@ -69,7 +69,7 @@ class PlannerTest {
     // ---- repair ---------------------------------------------------------------------------------------------------
 
     @Test
-    void nothingIsPlannedForATableAsItWasMade() {
+    void nothingIsPlannedForANewlyCreatedTable() {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2", "n3", "n4").placed("t", 3, 50).balance("t");
         assertThat(world.plan()).isEqualTo(new Planner.Plan(List.of(), List.of(), tables()));
@@ -89,7 +89,7 @@ class PlannerTest {
     }
 
     @Test
-    void theLoadCountsForTheWeight() {
+    void theLoadOfANodeIsRelativeToItsWeight() {
         var world = new PlanWorld()
                 .nodes("n1", "n2")
                 .node("big", "z", 4)
@@ -100,7 +100,7 @@ class PlannerTest {
     }
 
     @Test
-    void aNodeGoneAndBackBeforeItIsLostChangesNothing() {
+    void aNodeThatReturnsBeforeItIsLostChangesNothing() {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2", "n3", "n4").placed("t", 3, 20).down("n2");
         assertThat(world.planned()).isEmpty();
@@ -146,14 +146,14 @@ class PlannerTest {
     }
 
     @Test
-    void nothingIsPlannedWhereTheMajorityIsGoneForNothingCanBeDone() {
+    void nothingIsPlannedForAPartitionWithoutAMajority() {
         var world = new PlanWorld().nodes("n1", "n2", "n3", "n4", "n5").table("t", 3, "n1 n2 n3");
         world.lost("n2").lost("n3").balance("t");
         assertThat(world.planned()).isEmpty();
     }
 
     @Test
-    void aReplacementTakesThePlaceOfTheMostUrgentMoveFirst() {
+    void repairsArePlannedBeforeLessUrgentMoves() {
         var world = new PlanWorld()
                 .nodes("n1", "n2", "n3", "n4")
                 .table("t", 3, "n1 n2", "n1 n3 n4", "n1 n2 n3")
@@ -166,7 +166,7 @@ class PlannerTest {
     // ---- filling up -----------------------------------------------------------------------------------------------
 
     @Test
-    void aSingleNodesTableIsCompletedAsNodesCome() {
+    void theTableOfASingleNodeGainsReplicasAsNodesJoin() {
         PlanWorld world = new PlanWorld()
                 .nodes("n1")
                 .table("t", 3, "n1", "n1", "n1", "n1")
@@ -182,7 +182,7 @@ class PlannerTest {
     }
 
     @Test
-    void fromThreeReplicasToFiveAndBackLeavesEveryNodeItsShare() {
+    void changingFromThreeReplicasToFiveAndBackLeavesEveryNodeItsShare() {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2", "n3", "n4", "n5", "n6").placed("t", 3, 24);
         world.change("t", table -> table.withReplicas(5)).settle();
@@ -205,7 +205,7 @@ class PlannerTest {
     }
 
     @Test
-    void anExcessGoesFromDrainingNodesFirstAndNeverCostsTheMajority() {
+    void surplusReplicasAreRemovedFromDrainingNodesFirstAndKeepTheMajority() {
         var world = new PlanWorld()
                 .nodes("n1", "n2", "n3", "n4", "n5")
                 .table("t", 3, "n1 n2 n3 n4 n5")
@@ -224,7 +224,7 @@ class PlannerTest {
     // ---- draining -------------------------------------------------------------------------------------------------
 
     @Test
-    void aDrainedNodeGivesEverythingAwayAndItsPrimariesAtOnce() {
+    void aDrainedNodeLosesAllItsReplicasAndItsPrimariesAtOnce() {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2", "n3", "n4").placed("t", 3, 20).drain("n2");
         Planner.Plan plan = world.plan();
@@ -236,7 +236,7 @@ class PlannerTest {
     }
 
     @Test
-    void aReplacementGetsAllThatItsNodeHeldAsFarAsZonesAllow() {
+    void aReplacementGetsAllReplicasOfTheDrainedNodeAsFarAsZonesAllow() {
         var world = new PlanWorld()
                 .node("a1", "a", 1)
                 .node("a2", "a", 1)
@@ -253,7 +253,7 @@ class PlannerTest {
     }
 
     @Test
-    void whereNothingCanGoDrainedReplicasStay() {
+    void drainedReplicasStayIfNoNodeCanTakeThem() {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2", "n3").placed("t", 3, 10).balance("t");
         world.drain("n1").settle();
@@ -283,7 +283,7 @@ class PlannerTest {
     }
 
     @Test
-    void weightsOneTwoSevenAreSharedOutInThatProportion() {
+    void weightsOneTwoSevenGetProportionalShares() {
         PlanWorld world = new PlanWorld().node("n1", "z", 1).placed("t", 1, 100);
         world.node("n2", "z", 2).node("n3", "z", 7).balance("t").settle();
         assertThat(world.voters("t")).isEqualTo(Map.of("n1", 10, "n2", 20, "n3", 70));
@@ -291,7 +291,7 @@ class PlannerTest {
     }
 
     @Test
-    void threeReplicasInTwoZonesAreTwoAndOne() {
+    void threeReplicasInTwoZonesAreSplitTwoToOne() {
         PlanWorld world = new PlanWorld()
                 .node("a1", "a", 1)
                 .node("a2", "a", 1)
@@ -321,7 +321,7 @@ class PlannerTest {
     }
 
     @Test
-    void aNodeOfWeightZeroKeepsWhatNoOtherCanTake() {
+    void aNodeOfWeightZeroKeepsReplicasThatNoOtherNodeCanTake() {
         PlanWorld world = new PlanWorld()
                 .nodes("n1", "n2", "n3")
                 .placed("t", 3, 10)
@@ -334,7 +334,7 @@ class PlannerTest {
     }
 
     @Test
-    void aMoveInProgressCountsAsDoneAndItsPartitionIsLetAlone() {
+    void aMoveInProgressCountsAsDoneAndItsPartitionIsLeftAlone() {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2").table("t", 1, "n1", "n1").balance("t");
         assertThat(world.planned()).hasSize(1);
@@ -409,7 +409,7 @@ class PlannerTest {
     // ---- learners -------------------------------------------------------------------------------------------------
 
     @Test
-    void learnersAreKeptInTheZoneTheyAreWantedInAsFarAsItHasNodes() {
+    void learnersAreKeptInTheirRequestedZoneAsFarAsItHasNodes() {
         var world = new PlanWorld()
                 .node("a1", "a", 1)
                 .node("a2", "a", 1)
@@ -466,7 +466,7 @@ class PlannerTest {
     // ---- _meta ----------------------------------------------------------------------------------------------------
 
     @Test
-    void metaGrowsByTwoOrNotAtAll() {
+    void metaGrowsOnlyByTwoMembersAtATime() {
         PlanWorld world = new PlanWorld().nodes("n1").table("_meta", 5, "n1");
         assertThat(world.nodes("n2").planned()).isEmpty();
         world.nodes("n3").settle();
@@ -477,7 +477,7 @@ class PlannerTest {
     }
 
     @Test
-    void metaShrinksToTheNextOddNumberWhenItsNodesAreDrainedAwayButNotToASingleDisk() {
+    void drainingShrinksMetaToTheNextOddNumberButNeverToOneMember() {
         PlanWorld world = new PlanWorld().nodes("n1", "n2", "n3", "n4", "n5").table("_meta", 5, "n1 n2 n3 n4 n5");
         world.drain("n1").settle();
         assertThat(meta(world)).hasSize(3).doesNotContain(id("n1"));
@@ -514,7 +514,7 @@ class PlannerTest {
     }
 
     @Test
-    void whereMetaHasTooManyMembersALostOneGoesFirst() {
+    void aLostMemberIsRemovedFirstIfMetaHasTooManyMembers() {
         PlanWorld world = new PlanWorld()
                 .nodes("n1", "n2", "n3", "n4")
                 .table("_meta", 5, "n4 n1 n2 n3")

@@ -53,7 +53,7 @@ class RegionPlanningTest {
     }
 
     @Test
-    void aMoveToTheOtherRegionCopiesOnlyTheAdditionalReplicaAndMovesThePrimaryLast() {
+    void aMoveToAnotherRegionCopiesOnlyTheExtraReplicaAndMovesThePrimaryLast() {
         world.table("t", 3, "e1 e2 e3 +w2").change("t", table -> table.withLearners("east", 1));
         world.zones("t", List.of("west"), List.of());
 

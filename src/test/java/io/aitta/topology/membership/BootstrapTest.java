@@ -30,7 +30,7 @@ class BootstrapTest {
     }
 
     @Test
-    void itIsNotBootstrappedWithTooFewNodesOrMissingIntroductions() {
+    void noClusterIsBootstrappedWithTooFewNodesOrMissingIntroductions() {
         assertThat(decide(present("n1", "n2"), 3, true, said("n1"), said("n2"))).isEqualTo(new Verdict.Wait());
         assertThat(decide(present("n1", "n2", "n3"), 2, true, said("n1"), said("n2")))
                 .isEqualTo(new Verdict.Wait());
@@ -38,7 +38,7 @@ class BootstrapTest {
     }
 
     @Test
-    void itIsNotBootstrappedBeforeAllSeedsAreThere() {
+    void noClusterIsBootstrappedBeforeAllSeedsArePresent() {
         var seeds = List.of("n1:2", "n3:2");
         var said = List.of(inZone("n1", "a"), inZone("n2", "a"));
         assertThat(Bootstrap.decide(said, present("n1", "n2"), seeds, 1, 3, true))
@@ -85,7 +85,7 @@ class BootstrapTest {
     }
 
     @Test
-    void ofTwoRememberedClustersTheOneOfMoreNodesIsTakenAndElseTheFirst() {
+    void theClusterThatMoreNodesRememberIsJoinedAndTheFirstWinsATie() {
         assertThat(decide(present("n1", "n2", "n3"), 1, false, said("n1", ONE), said("n2", TWO), said("n3", TWO)))
                 .isEqualTo(new Verdict.Join(TWO));
         assertThat(decide(present("n1", "n2"), 1, false, said("n1", ONE), said("n2", TWO)))
@@ -106,7 +106,7 @@ class BootstrapTest {
     }
 
     @Test
-    void ofWhatIsRememberedOfOneClusterTheNewestCounts() {
+    void theNewestRememberedRecordOfAClusterWins() {
         var moved = new KnownCluster("one", new Epoch(5), List.of(new MetaMember(new NodeId("n2"), "i-n2", false)));
         var verdict = Bootstrap.decide(
                 List.of(said("n1", ONE), said("n2", moved), said("n3", ONE)),

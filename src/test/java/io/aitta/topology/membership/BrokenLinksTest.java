@@ -26,7 +26,7 @@ class BrokenLinksTest {
     }
 
     @Test
-    void ofTwoThatCannotReachEachOtherTheYoungerIsRemovedWhoeverTheThirdIs() {
+    void theYoungerOfTwoNodesThatCannotReachEachOtherIsRemoved() {
         assertThat(links(2, 3, 3, 2).nodesToRemove(List.of(1, 2, 3), AGE)).containsExactly(3);
         assertThat(links(1, 3, 3, 1).nodesToRemove(List.of(1, 2, 3), AGE)).containsExactly(3);
         assertThat(links(1, 2, 2, 1).nodesToRemove(List.of(1, 2, 3), AGE)).containsExactly(2);
@@ -47,7 +47,7 @@ class BrokenLinksTest {
     }
 
     @Test
-    void twoPartsEachMissTheOther() {
+    void theMinoritySideOfANetworkPartitionIsRemoved() {
         var majority = links(1, 4, 1, 5, 2, 4, 2, 5, 3, 4, 3, 5);
         assertThat(majority.nodesToRemove(List.of(1, 2, 3, 4, 5), AGE)).containsExactlyInAnyOrder(4, 5);
     }
@@ -84,7 +84,7 @@ class BrokenLinksTest {
     }
 
     @Test
-    void whereEverybodyWatchesAllANodeBelievesItselfAlone() {
+    void aNodeThatMonitorsAllMembersTrustsOnlyItsOwnObservations() {
         var links = links(1, 2, 2, 1);
         var members = List.of(1, 2, 3);
         assertThat(links.areCut(1, 2, members, 9)).isTrue();
@@ -93,13 +93,13 @@ class BrokenLinksTest {
     }
 
     @Test
-    void nobodyIsCutOffFromItselfWhateverOthersSay() {
+    void noNodeIsCutOffFromItselfWhateverOtherNodesObserve() {
         assertThat(links(2, 1, 3, 1).areCut(1, 1, List.of(1, 2, 3), 9)).isFalse();
         assertThat(links(2, 1, 3, 1).areCut(1, 1, List.of(1, 2, 3), 2)).isFalse();
     }
 
     @Test
-    void whereItDoesNotWatchAllItBelievesMostOfThoseWhoWatch() {
+    void aNodeThatDoesNotMonitorAllMembersTrustsTheMajorityOfObservers() {
         var members = IntStream.rangeClosed(1, 12).boxed().toList();
         assertThat(links(2, 9, 3, 9, 4, 9, 5, 9).areCut(1, 9, members, 9)).isFalse();
         assertThat(links(2, 9, 3, 9, 4, 9, 5, 9, 6, 9).areCut(1, 9, members, 9)).isTrue();
@@ -107,7 +107,7 @@ class BrokenLinksTest {
 
     /** Six of eleven nodes die at once. Node 1 was the only one that did not watch node 11. */
     @Test
-    void watchersThatAreMissedThemselvesAreNotWaitedFor() {
+    void unreachableObserversAreNotWaitedFor() {
         var members = IntStream.rangeClosed(1, 11).boxed().toList();
         var builder = new BrokenLinks.Builder<Integer>();
         for (int alive = 2; alive <= 5; alive++) {

@@ -34,7 +34,7 @@ class DowningRuleTest {
     }
 
     @Test
-    void aMemberThatHasExitedIsRemovedSoonAndOneWhoseReplicasRespondLate() {
+    void anExitedMemberIsRemovedSoonAndAMemberWhoseReplicasRespondOnlyLater() {
         assertThat(DowningRule.reasonToRemove(Sign.EXITED, 1_000, false, TWO_MINUTES))
                 .contains("its process has exited");
         assertThat(DowningRule.reasonToRemove(Sign.ALIVE, 14_000, true, TWO_MINUTES))
@@ -70,7 +70,7 @@ class DowningRuleTest {
     }
 
     @Test
-    void ofTwoHalvesTheOneWithMostVotersOfMetaContinues() {
+    void theHalfWithMostVotersOfMetaContinues() {
         var topology = topology(4, "n1", "n2", "n3");
         assertThat(survives(topology, "n2", "n3")).isTrue();
         assertThat(survives(topology, "n1", "n4")).isFalse();

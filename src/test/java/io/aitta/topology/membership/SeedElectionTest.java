@@ -30,13 +30,13 @@ class SeedElectionTest {
     private final World world = new World(new Random(1));
 
     @Test
-    void aNodeWithoutSeedsBeginsAtOnce() {
+    void aNodeWithoutSeedsStartsAClusterAtOnce() {
         assertThat(node("a", "", "").decide(1)).isEqualTo(new Step.Begin());
         assertThat(node("a", "", "", "a").decide(1)).isEqualTo(new Step.Begin());
     }
 
     @Test
-    void firstNodesThatEachNameThemselvesFirstBeginOneCluster() {
+    void firstNodesThatEachNameThemselvesFirstFormOneCluster() {
         world.start(node("a", "", "", "a", "b", "c"));
         world.start(node("b", "", "", "b", "c", "a"));
         world.start(node("c", "", "", "c", "a", "b"));
@@ -45,7 +45,7 @@ class SeedElectionTest {
     }
 
     @Test
-    void firstNodesThatNameOnlyTheOthersOrOnlyOneOfThemBeginOneCluster() {
+    void firstNodesThatNameOnlyTheOthersOrOnlyOneOfThemFormOneCluster() {
         world.start(node("a", "", "", "b", "c"));
         world.start(node("b", "", "", "a"));
         world.start(node("c", "", "", "a"));
@@ -54,7 +54,7 @@ class SeedElectionTest {
     }
 
     @Test
-    void aNewNodeAloneWaitsForItsSeedsForEver() {
+    void aNewNodeAloneWaitsForItsSeedsForever() {
         world.start(node("a", "", "", "a", "b", "c"));
         world.runFor(100);
         assertThat(world.clusters()).isEmpty();
@@ -66,7 +66,7 @@ class SeedElectionTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"a b", "b c", "a c", "c b"})
-    void anyMajorityOfAClusterThatExistedBeginsItAgainWithoutTheFirstSeed(String present) {
+    void anyMajorityOfAnExistingClusterRestartsItWithoutTheFirstSeed(String present) {
         for (String name : present.split(" ")) {
             world.start(node(name, "x", "a b c", "a", "b", "c"));
         }
@@ -91,7 +91,7 @@ class SeedElectionTest {
     }
 
     @Test
-    void aNewNodeBeginsNoSecondClusterWhileTheNodeThatBeganOneIsOnlySlow() {
+    void aNewNodeFormsNoSecondClusterWhileTheFirstNodeIsOnlySlow() {
         var b = node("b", "", "", "a", "b", "c");
         b.receive(node("a", "", "", "a", "b", "c").announcementFor("b", 1, "", 1, "a"), 1);
         assertThat(b.decide(2)).isEqualTo(new Step.Join("a"));
@@ -105,7 +105,7 @@ class SeedElectionTest {
     }
 
     @Test
-    void aMinorityBeginsAfterAWhileAndTheOthersJoinIt() {
+    void aMinorityFormsAClusterAfterAWhileAndTheOtherNodesJoinIt() {
         world.start(node("b", "x", "a b c", "a", "b", "c"));
         world.runFor(9);
         assertThat(world.clusters()).isEmpty();
@@ -129,7 +129,7 @@ class SeedElectionTest {
     }
 
     @Test
-    void aMinorityDoesNotWaitForEverForNodesThatMayBeRunning() {
+    void aMinorityDoesNotWaitForeverForNodesThatMayBeRunning() {
         world.outage = Port.UNREACHABLE;
         world.start(node("b", "x", "a b c"));
         world.runFor(59);
@@ -170,7 +170,7 @@ class SeedElectionTest {
     }
 
     @Test
-    void ofTwoClustersThatMeetThatOfTheLowerAddressContinues() {
+    void theClusterWithTheLowerAddressContinuesWhenTwoClustersMeet() {
         world.start(node("a", "x", "a", "a", "b"));
         world.start(node("b", "y", "b", "a", "b"));
         world.runFor(3);
@@ -182,7 +182,7 @@ class SeedElectionTest {
 
     @Test
     @Tag("seeded")
-    void whoeverStartsWhenAndWhateverIsSlowThereIsOneCluster() {
+    void oneClusterFormsForAnyStartOrderAndDelays() {
         int firstSeed = Tier.firstSeed() - 1;
         for (int seed = firstSeed; seed < firstSeed + Tier.seeds("aitta.bootstrap.seeds", 200, 2_000); seed++) {
             var random = new Random(seed);

@@ -48,12 +48,12 @@ class MoveStepsTest {
     @Nested
     class Forward {
         @Test
-        void theNewReplicaComesAsALearner() {
+        void theNewReplicaIsAddedAsALearner() {
             assertThat(next(REPLACE, group(P, "n1", "n2", "n3"))).isEqualTo(addLearner("n1", "n4"));
         }
 
         @Test
-        void theMoveOfALearnerEndsOnceTheOldOneIsOutEvenIfTheNewOneIsLost() {
+        void theMoveOfALearnerEndsOnceTheOldReplicaIsRemovedEvenIfTheNewOneIsLost() {
             var move = move(some("n5"), some("n4"), Role.LEARNER, MOVE_CAUSE_MANUAL);
             assertThat(next(move, group(P, "n1", "n2", "n3").learners("n5").unreachable("n5")))
                     .isInstanceOf(Next.End.class);
@@ -81,7 +81,7 @@ class MoveStepsTest {
         }
 
         @Test
-        void nobodyIsPromotedIntoAGroupThatWouldHaveNoMajority() {
+        void noLearnerIsPromotedIntoAGroupThatWouldHaveNoMajority() {
             assertThat(next(ADD, group(P, "n1", "n2").unreachable("n2").learners("n4")))
                     .isEqualTo(promote("n1", "n4"));
             assertThat(next(
@@ -98,7 +98,7 @@ class MoveStepsTest {
         }
 
         @Test
-        void aPrimaryStaysWhileNobodyCanTakeOver() {
+        void aPrimaryStaysWhileNoReplicaCanTakeOver() {
             assertThat(next(
                             REPLACE,
                             group(P, "n1", "n2", "n3", "n4").lagging("n2", "n3").unreachable("n4")))
@@ -106,7 +106,7 @@ class MoveStepsTest {
         }
 
         @Test
-        void theOldReplicaGoesWhenTheNewOneIsAVoter() {
+        void theOldReplicaIsRemovedWhenTheNewReplicaIsAVoter() {
             assertThat(next(REPLACE, group(P, "n1", "n2", "n3", "n4").primary("n2")))
                     .isEqualTo(remove("n2", "n1"));
         }
@@ -132,7 +132,7 @@ class MoveStepsTest {
         }
 
         @Test
-        void nobodyGoesIfThoseThatStayHadNoMajority() {
+        void noReplicaIsRemovedIfTheRemainingVotersWouldHaveNoMajority() {
             assertThat(next(
                             REPLACE,
                             group(P, "n1", "n2", "n3", "n4").primary("n2").unreachable("n1", "n3", "n4")))
@@ -142,7 +142,7 @@ class MoveStepsTest {
         }
 
         @Test
-        void itIsDoneWhenTheOldReplicaIsOut() {
+        void aMoveIsDoneWhenTheOldReplicaIsRemoved() {
             assertThat(next(REPLACE, group(P, "n2", "n3", "n4"))).isEqualTo(end(Outcome.DONE));
             assertThat(next(ADD, group(P, "n1", "n2", "n3", "n4"))).isEqualTo(end(Outcome.DONE));
             assertThat(next(REMOVE, group(P, "n1", "n2"))).isEqualTo(end(Outcome.DONE));
@@ -223,13 +223,13 @@ class MoveStepsTest {
     @Nested
     class TakenBack {
         @Test
-        void aCancelledMoveIsOverWhenTheNewReplicaIsNoMember() {
+        void aCancelledMoveIsOverWhenTheNewReplicaIsNotAMember() {
             assertThat(next(REPLACE.cancelled(), group(P, "n1", "n2", "n3"))).isEqualTo(end(Outcome.CANCELLED));
             assertThat(next(REMOVE.cancelled(), group(P, "n1", "n2", "n3"))).isEqualTo(end(Outcome.CANCELLED));
         }
 
         @Test
-        void theNewReplicaGoesAgainBeItLearnerOrVoter() {
+        void aCancelledMoveRemovesTheNewReplicaWhetherLearnerOrVoter() {
             assertThat(next(
                             REPLACE.cancelled(),
                             group(P, "n1", "n2", "n3").learners("n4").needsSnapshot("n4")))
@@ -241,7 +241,7 @@ class MoveStepsTest {
         }
 
         @Test
-        void whatHasGoneTooFarIsFinished() {
+        void aCancelledMoveThatCannotBeRolledBackIsFinished() {
             assertThat(next(REPLACE.cancelled(), group(P, "n4", "n1", "n2", "n3")))
                     .isEqualTo(remove("n4", "n1"));
             assertThat(next(REPLACE.cancelled(), group(P, "n2", "n3", "n4"))).isEqualTo(end(Outcome.DONE));
@@ -257,13 +257,13 @@ class MoveStepsTest {
         private final ReplicaCommand.Remove removeNew = new ReplicaCommand.Remove(P, id("n2"), TERM, id("n4"));
 
         @Test
-        void theStepsOfTheMoveThatIsInProgress() {
+        void theStepsOfTheMoveInProgressAreAllowed() {
             Topology moving = topology(Optional.of(REPLACE), "n1", "n2", "n3", "n4");
             assertThat(allowed(moving)).containsExactly(add, promote, removeOld);
         }
 
         @Test
-        void onlyTheWayBackIfItIsCancelled() {
+        void onlyTheRollbackOfACancelledMoveIsAllowed() {
             Topology cancelled = topology(Optional.of(REPLACE.cancelled()), "n1", "n2", "n3", "n4");
             assertThat(allowed(cancelled)).containsExactly(removeNew);
             assertThat(MoveSteps.allows(cancelled, new ReplicaCommand.Remove(P, id("n4"), TERM, id("n1"))))
@@ -272,7 +272,7 @@ class MoveStepsTest {
         }
 
         @Test
-        void noStepsOfAMoveThatIsOverOrNotBegun() {
+        void theStepsOfAFinishedOrUnstartedMoveAreNotAllowed() {
             assertThat(allowed(topology(Optional.empty(), "n1", "n2", "n3", "n4")))
                     .isEmpty();
             assertThat(allowed(topology(
@@ -285,17 +285,17 @@ class MoveStepsTest {
         }
 
         @Test
-        void theRemovalOfWhoHoldsNothing() {
+        void theRemovalOfAMemberWithoutAReplicaIsAllowed() {
             assertThat(allowed(topology(Optional.empty(), "n2", "n3"))).containsExactly(removeOld, removeNew);
         }
 
         @Test
-        void nothingOfAnUnknownPartition() {
+        void noCommandForAnUnknownPartitionIsAllowed() {
             assertThat(allowed(Topology.EMPTY)).isEmpty();
         }
 
         @Test
-        void recoveryOnlyWhileItIsInProgressAndByTheseSurvivors() {
+        void aRecoveryIsAllowedOnlyWhileInProgressAndForItsOwnSurvivors() {
             var survivors = List.of(id("n1"), id("n2"));
             var recover = new ReplicaCommand.Recover(P, id("n2"), TERM, survivors);
             PartitionInfo calm = PartitionInfo.bootstrapped(P, survivors);

@@ -92,7 +92,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void noMoreMovesAreBegunThanTheClusterAndEachNodeMayHave() {
+    void concurrentMovesAreLimitedForTheClusterAndForEachNode() {
         plan(
                 replace(0, "n1", "n4", MOVE_CAUSE_DRAIN),
                 replace(1, "n1", "n4", MOVE_CAUSE_DRAIN),
@@ -128,7 +128,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void nothingIsBegunInAGroupWithoutMajorityNorDoesWhatIsInProgressThereBlockOthers() {
+    void aGroupWithoutAMajorityGetsNoNewMovesAndBlocksNoOtherMoves() {
         begin(List.of(
                 replace(0, "n1", "n4", MOVE_CAUSE_DRAIN),
                 replace(1, "n1", "n4", MOVE_CAUSE_DRAIN),
@@ -160,7 +160,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void itReplansOnlyWhenTheInputsOfThePlanHaveChanged() {
+    void theReconcilerReplansOnlyWhenTheInputsOfThePlanHaveChanged() {
         plan(
                 replace(0, "n1", "n4", MOVE_CAUSE_DRAIN),
                 replace(1, "n1", "n4", MOVE_CAUSE_DRAIN),
@@ -200,7 +200,7 @@ class ReconcilerTest {
     // ---- advancing moves ----------------------------------------------------------------------------------------
 
     @Test
-    void aMoveIsDrivenStepByStepAndPromotedInTheTopologyBeforeAnybodyGoes() {
+    void aMoveRecordsThePromotionInTheTopologyBeforeItRemovesAReplica() {
         begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         assertThat(decide().watch()).contains(id(0));
         report(group(id(0), "n1", "n2", "n3"));
@@ -306,7 +306,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void whileDiskSpaceIsShortItPlansAgainFromTimeToTime() {
+    void theReconcilerReplansPeriodicallyWhileDiskSpaceIsLow() {
         IntStream.range(0, 6).forEach(number -> report(group(id(number), "n1", "n2", "n3")));
         var shortages = List.of(new SpaceShortage(MOVE_CAUSE_DRAIN, node("n4"), 1, 100));
         plan = new Planner.Plan(List.of(), List.of(), Set.of(), shortages);
@@ -320,7 +320,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void aMoveWhoseTargetIsAwayForLongIsCancelledAndSaysWhy() {
+    void aMoveWhoseTargetIsAwayForLongIsCancelledWithAReason() {
         begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3").learners("n4").unreachable("n4"));
         kill("n4");
@@ -383,7 +383,7 @@ class ReconcilerTest {
     // ---- primaries ----------------------------------------------------------------------------------------------
 
     @Test
-    void aPreferredPrimaryThatIsBackForLongEnoughGetsItsRoleBackAFewAtATime() {
+    void aPreferredPrimaryThatIsBackLongEnoughRegainsItsPartitionsAFewAtATime() {
         kill("n1");
         decide();
         led("n2", 0, 1, 2);
@@ -504,14 +504,14 @@ class ReconcilerTest {
     }
 
     @Test
-    void aTableIsNotBalancedWhileThePlannerSaysSo() {
+    void aTableIsNotMarkedAsBalancedWhileThePlannerReportsItUnbalanced() {
         balanceDue = true;
         plan = new Planner.Plan(List.of(), List.of(), Set.of("t"));
         assertThat(decide().writes()).isEmpty();
     }
 
     @Test
-    void nodesThatComeSetOffNoBalanceIfThatIsNotWanted() {
+    void newNodesTriggerNoRebalanceIfAutomaticBalancingIsOff() {
         reconciler = reconciler(
                 new Reconciler.Settings(3, 2, 2, 600 * S, 10 * S, 60 * S, 5 * S, false, SplitSettings.MANUAL));
         decide();
@@ -557,7 +557,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void aPrimaryOfAnEarlierTermIsNotBelievedThatAVoterIsMissing() {
+    void aMissingVoterReportedByAPrimaryOfAnEarlierTermIsIgnored() {
         partitions.set(0, partition(0, "n1", "n2", "n3", "n4").withPrimary(new Primary(TERM.next(), node("n2"))));
         report(group(id(0), "n1", "n2", "n3"));
         assertThat(begun(decide())).isEmpty();
@@ -574,7 +574,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void nodesThatAreAwayForLongAreLostToThePlanner() {
+    void nodesThatAreAwayForLongCountAsLostForThePlanner() {
         var lost = new ArrayList<Set<NodeId>>();
         reconciler = new Reconciler(SETTINGS, (topology, conditions) -> {
             lost.add(conditions.lost());
@@ -613,7 +613,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void aReplicaThatIsNoMemberIsTakenOutOfTheTopology() {
+    void aReplicaThatIsNotAMemberIsRemovedFromTheTopology() {
         decide();
         report(group(id(0), "n1", "n2"));
         assertThat(begun(decide())).containsExactly(PlannedMove.remove(id(0), node("n3"), MOVE_CAUSE_REPAIR));

@@ -138,7 +138,7 @@ class SplitPolicyTest {
     }
 
     @Test
-    void aTableSpreadsOverNewNodesAsFarAsItsDataGoes() {
+    void aTableSpreadsOverNewNodesAsFarAsItsSizeJustifies() {
         cluster.create("t", 300 * MIB);
         cluster.growTo(6);
         assertThat(settled()).isEqualTo(4);

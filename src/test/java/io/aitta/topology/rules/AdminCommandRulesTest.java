@@ -40,7 +40,7 @@ class AdminCommandRulesTest {
     }
 
     @Test
-    void whatIsNotThereIsNamed() {
+    void anUnknownTablePartitionOrReplicaIsNamed() {
         assertRejected(AdminRequests.preferPrimary("u", 0, N1), ErrorReason.TABLE_NOT_FOUND, "'u'");
         assertRejected(AdminRequests.preferPrimary("t", 2, N1), ErrorReason.PARTITION_NOT_FOUND, "0 to 1, not 2");
         assertRejected(

@@ -38,7 +38,7 @@ class DescriptionsTest {
     }
 
     @Test
-    void ofNodes() {
+    void nodeChangesAreDescribed() {
         says(
                 new TopologyCommand.RegisterNode(TopologyStateTest.node("n2", 2)),
                 "node n2 (n2:7400, zone 'z', weight 2) changed its address, zone or weight");
@@ -50,7 +50,7 @@ class DescriptionsTest {
     }
 
     @Test
-    void ofTables() {
+    void tableChangesAreDescribed() {
         says(
                 AdminRequests.alterTable(
                         "default",
@@ -68,7 +68,7 @@ class DescriptionsTest {
     }
 
     @Test
-    void ofAMoveThatFails() {
+    void aFailedMoveIsDescribed() {
         cluster.accept(AdminRequests.setReplicas("default", 1));
         says(
                 AdminRequests.moveReplica("default", 3, Optional.empty(), Optional.of(N2), false, OptionalLong.empty()),
@@ -84,7 +84,7 @@ class DescriptionsTest {
     }
 
     @Test
-    void ofPrimariesAndRecovery() {
+    void primaryChangesAndRecoveriesAreDescribed() {
         says(
                 new TopologyCommand.BeginMoves(
                         cluster.topology(), List.of(PlannedMove.replace(partition, N1, N2, MOVE_CAUSE_DRAIN)), 1),

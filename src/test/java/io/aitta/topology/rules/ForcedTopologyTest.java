@@ -46,7 +46,7 @@ class ForcedTopologyTest {
     }
 
     @Test
-    void theSurvivorAloneHoldsMetaAndWhatItHasDataOf() {
+    void theSurvivorAloneHoldsMetaAndThePartitionsThatItHasDataOf() {
         cluster.accept(drainNode(N4, Optional.empty()));
         Topology old = cluster.topology();
         Topology forced = force(old, Map.of(t(0), LOWER)).topology();

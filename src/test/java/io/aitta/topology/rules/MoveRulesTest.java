@@ -104,7 +104,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void aMoveThatIsCancelledLeavesNothing() {
+    void aCancelledMoveLeavesNoTrace() {
         PartitionInfo before = cluster.partition("default", 0);
         cluster.accept(migrate(0, "n1", "n4"));
         cluster.accept(cancelMove(1));
@@ -116,7 +116,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void aMoveThatIsOverOrFarOrUnknownIsNotCancelled() {
+    void aFinishedAdvancedOrUnknownMoveCannotBeCancelled() {
         Rejection unknown = cluster.rejected(cancelMove(1));
         assertThat(unknown.reason()).isEqualTo(ErrorReason.MOVE_NOT_FOUND);
         assertThat(cluster.rejected(cancelMove(0)).reason()).isEqualTo(ErrorReason.MOVE_NOT_FOUND);
@@ -140,7 +140,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void aDroppedTableTakesItsMovesWithIt() {
+    void droppingATableRemovesItsMoves() {
         cluster.accept(migrate(0, "n1", "n4"));
         cluster.accept(dropTable("default"));
         assertThat(cluster.topology().moves().inProgress()).isEmpty();
@@ -148,7 +148,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void theReportedPrimaryOfAReplicaThatWentIsForgotten() {
+    void aReportedPrimaryIsForgottenWhenItsReplicaIsRemoved() {
         var primary = new Primary(new Term(3), id("n1"));
         cluster.accept(new ReportPrimaries(List.of(new PrimaryReport(cluster.id("default", 0), primary))));
         cluster.accept(migrate(0, "n1", "n4"));
@@ -160,7 +160,7 @@ class MoveRulesTest {
     // ---- manual moves -------------------------------------------------------------------------------------------
 
     @Test
-    void aVoterAddedOrRemovedBeyondWhatIsWantedIsWantedFromThenOn() {
+    void addingOrRemovingAVoterManuallyChangesTheWantedNumberOfReplicas() {
         cluster.accept(add(0, "n4"));
         assertThat(wanted(0)).isEqualTo(4);
         cluster.accept(end(1, Outcome.DONE));
@@ -180,7 +180,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void whatIsCancelledIsWantedNoMore() {
+    void aCancelledOrFailedMoveResetsTheWantedNumberOfReplicas() {
         cluster.accept(add(0, "n4"));
         cluster.accept(cancelMove(1));
         assertThat(wanted(0)).isZero();
@@ -196,7 +196,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void whatWasWantedBeforeIsWantedAgain() {
+    void cancellingAMoveRestoresThePreviouslyWantedNumberOfReplicas() {
         cluster.accept(remove(0, "n1"));
         cluster.accept(end(1, Outcome.DONE));
         cluster.accept(add(0, "n4"));
@@ -214,7 +214,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void aCommandThatDidNotChangeTheWantedNumberDoesNotChangeItWhenCancelledEither() {
+    void cancellingAMoveThatKeptTheWantedNumberOfReplicasKeepsItToo() {
         var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), MOVE_CAUSE_REPAIR);
         var more = PlannedMove.add(cluster.id("default", 1), id("n4"), Role.VOTER, MOVE_CAUSE_FILL);
         cluster.accept(new BeginMoves(cluster.topology(), List.of(lost, more), 1));
@@ -230,7 +230,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void aLearnerThatComesOrGoesDoesNotChangeTheWantedNumberOfVoters() {
+    void addingOrRemovingALearnerDoesNotChangeTheWantedNumberOfVoters() {
         var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), MOVE_CAUSE_REPAIR);
         cluster.accept(new BeginMoves(cluster.topology(), List.of(lost), 1));
         cluster.accept(end(1, Outcome.DONE));
@@ -259,7 +259,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void aReplicaAddedToOneThatIsNotCompleteIsJustOneOfThoseWanted() {
+    void addingAReplicaToAnUnderReplicatedPartitionKeepsTheWantedNumber() {
         var single = new TopologyDriver("n1");
         single.accept(new RegisterNode(TopologyStateTest.node("n2", 1)));
         single.accept(add(0, "n2"));
@@ -267,7 +267,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void aReplicaThatGoesElsewhereKeepsItsRole() {
+    void aMovedReplicaKeepsItsRole() {
         cluster.accept(moveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
         cluster.accept(end(1, Outcome.DONE));
         assertThat(cluster.partition("default", 0).learners()).containsExactly(id("n4"));
@@ -279,7 +279,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void metaIsMovedLikeAnyOther() {
+    void metaIsMovedLikeAnyOtherPartition() {
         cluster.accept(moveReplica("_meta", 0, Optional.of(id("n1")), Optional.of(id("n4")), false, ANY_EPOCH));
         cluster.accept(end(1, Outcome.DONE));
         assertThat(cluster.partition("_meta", 0).voters()).containsExactly(id("n4"), id("n2"), id("n3"));
@@ -298,7 +298,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void nonsenseIsRejectedAndNothingChanges() {
+    void anInvalidMoveIsRejectedAndChangesNothing() {
         Topology before = cluster.topology();
         assertThat(reason(migrate(0, "n9", "n4"))).isEqualTo(ErrorReason.NODE_NOT_FOUND);
         assertThat(reason(migrate(0, "n1", "n9"))).isEqualTo(ErrorReason.NODE_NOT_FOUND);
@@ -348,7 +348,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void theLastVoterStaysAndSevenAreTheMost() {
+    void aPartitionKeepsOneToSevenVoters() {
         cluster.accept(remove(0, "n1"));
         cluster.accept(end(1, Outcome.DONE));
         cluster.accept(remove(0, "n2"));

@@ -43,7 +43,7 @@ class NodeRulesTest {
     private final TopologyDriver cluster = new TopologyDriver("n1", "n2", "n3");
 
     @Test
-    void aNodeThatComesMakesABalanceDueButNotOfMeta() {
+    void aNewNodeMakesABalanceDueExceptForMeta() {
         cluster.accept(register("n4"));
         assertThat(cluster.table("default").balanceDue()).isTrue();
         assertThat(cluster.table("_meta").balanceDue()).isFalse();
@@ -53,7 +53,7 @@ class NodeRulesTest {
     }
 
     @Test
-    void aBalanceThatWasSeenBeforeAnotherNodeCameDoesNotCount() {
+    void aBalanceReportFromBeforeAnotherNodeJoinedIsRejected() {
         cluster.accept(register("n4"));
         ReportBalanced early = balanced("default");
         cluster.accept(register("n5"));
@@ -62,7 +62,7 @@ class NodeRulesTest {
     }
 
     @Test
-    void aTableThatIsMadeWhileANodeIsAwayIsBalancedWhenItIsBack() {
+    void aTableCreatedWhileANodeIsAwayIsBalancedWhenTheNodeReturns() {
         cluster.accept(create("t"));
         assertThat(cluster.table("t").balanceDue()).isFalse();
         cluster.accept(byAdmin(create("u"), cluster.upBut("n3")));
@@ -108,7 +108,7 @@ class NodeRulesTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "a b", "ä", "a/b", "a\n"})
-    void aZoneThatIsNotOfTheRightFormIsRejected(String zone) {
+    void aMalformedZoneIsRejected(String zone) {
         assertThat(cluster.rejected(setNodeZone(id("n1"), zone)).reason()).isEqualTo(ErrorReason.BAD_ZONE);
         assertThat(cluster.rejected(setNodeZone(id("n1"), "z".repeat(65))).reason())
                 .isEqualTo(ErrorReason.BAD_ZONE);
@@ -146,7 +146,7 @@ class NodeRulesTest {
     }
 
     @Test
-    void aDrainThatWouldLeaveATableWithTooFewNodesIsRejectedAndSaysWhatHelps() {
+    void aDrainThatWouldLeaveATableWithTooFewNodesIsRejectedWithAdvice() {
         Rejection rejection = cluster.rejected(drain("n3"));
         assertThat(rejection.reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         assertThat(rejection.message())
@@ -191,7 +191,7 @@ class NodeRulesTest {
     }
 
     @Test
-    void aTableThatIsShortOfNodesAnywayKeepsOnlyThoseNodesThatItIsOn() {
+    void anUnderReplicatedTableBlocksOnlyTheDrainOfNodesThatHoldIt() {
         var pair = new TopologyDriver("n1", "n2");
         assertThat(pair.table("default").replicas()).isEqualTo(3);
         assertThat(pair.rejected(drainNode(id("n2"), Optional.empty())).message())
@@ -204,7 +204,7 @@ class NodeRulesTest {
     }
 
     @Test
-    void theSystemsOwnTableGoesWithFewerReplicasWhereNodesAreFewer() {
+    void theMetaTableDoesNotBlockADrainThatLeavesItFewerReplicas() {
         cluster.accept(setReplicas("default", 1));
         cluster.accept(drain("n3"));
         cluster.accept(drain("n2"));
@@ -269,7 +269,7 @@ class NodeRulesTest {
     }
 
     @Test
-    void aNodeThatHoldsSomethingIsNotRemovedUnlessItIsGoneForGood() {
+    void aNodeWithReplicasIsNotRemovedUnlessItIsPermanentlyLost() {
         Rejection full = cluster.rejected(byAdmin(removeNode(id("n1"), false), cluster.upBut("n1")));
         assertThat(full.reason()).isEqualTo(ErrorReason.NODE_NOT_EMPTY);
         assertThat(full.message()).contains("17 replica(s)").contains("drain").contains("--force");
@@ -282,7 +282,7 @@ class NodeRulesTest {
     }
 
     @Test
-    void aNodeThatWasDeclaredLostIsRemovedWhenAllItHeldIsElsewhere() {
+    void aNodeThatWasDeclaredLostIsRemovedOnceAllItsReplicasAreReplaced() {
         cluster.accept(byAdmin(removeNode(id("n1"), true), cluster.upBut("n1")));
         for (PartitionInfo held : cluster.topology().partitionsOn(id("n1"))) {
             var away = PlannedMove.remove(held.id(), id("n1"), MOVE_CAUSE_REPAIR);
@@ -296,7 +296,7 @@ class NodeRulesTest {
     }
 
     @Test
-    void theLastNodeAndTheLastMemberOfMetaStay() {
+    void theLastNodeAndTheLastMemberOfMetaCannotBeRemoved() {
         var single = new TopologyDriver("n1");
         assertThat(single.rejected(byAdmin(removeNode(id("n1"), true), Set.of()))
                         .reason())

@@ -60,7 +60,7 @@ class RegionRulesTest {
     // ---- placing ------------------------------------------------------------------------------------------------
 
     @Test
-    void aNewTableIsPlacedAsTheClusterIs() {
+    void aNewTableInheritsThePlacementOfTheCluster() {
         assertThat(cluster.table("t").voterZones()).containsExactly("east");
         assertThat(cluster.table("t").learners()).isEqualTo(Map.of("west", 2));
         assertThat(cluster.topology().partitionsOf("t"))
@@ -233,7 +233,7 @@ class RegionRulesTest {
     }
 
     @Test
-    void theVotersRegionStartsOnlyAfterItHasHeardFromTheRegionThatMayHaveReplacedIt() {
+    void theVotersRegionStartsOnlyAfterContactWithARegionThatMayHaveReplacedIt() {
         assertThat(new Regions(cluster.topology()).silentRegions(E1, Set.of()))
                 .as("west has no replicas yet")
                 .isEmpty();

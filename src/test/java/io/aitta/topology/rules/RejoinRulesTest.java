@@ -30,7 +30,7 @@ class RejoinRulesTest {
     private final TopologyDriver cluster = new TopologyDriver("n1", "n2", "n3");
 
     @Test
-    void aNewDirectoryIsRegisteredOnlyWithoutTheFormerReplicasAndKeepsTheOverrides() {
+    void aNewDirectoryIsRegisteredOnlyAfterTheFormerReplicasAreRemoved() {
         cluster.accept(setNodeZone(N1, "west"));
         cluster.accept(WIPED);
         cluster.unchangedBy(WIPED);
@@ -52,7 +52,7 @@ class RejoinRulesTest {
     }
 
     @Test
-    void itWaitsForEveryNodeWithReplicasThatMayStillTrustTheFormerDirectory() {
+    void aRejoinWaitsForEveryNodeThatMayStillTrustTheFormerDirectory() {
         cluster.accept(WIPED);
         repair();
         cluster.accept(new RegisterNode(TopologyStateTest.node("without-replicas", 1)));
@@ -97,7 +97,7 @@ class RejoinRulesTest {
     }
 
     @Test
-    void twoNewDirectoriesOfThreeRemoveNothingAndSayWhatToDo() {
+    void twoNewDirectoriesOfThreeRemoveNothingAndGetAdvice() {
         cluster.accept(WIPED);
         cluster.accept(wiped("n2"));
         var up = Set.of(id("n3"));
@@ -108,7 +108,7 @@ class RejoinRulesTest {
     }
 
     @Test
-    void aNodeThatWasDeclaredLostRejoinsWithoutThatMark() {
+    void aNodeThatWasDeclaredLostIsNoLongerLostAfterItRejoins() {
         cluster.accept(byAdmin(removeNode(N1, true), cluster.upBut("n1")));
         cluster.accept(WIPED);
         repair();

@@ -89,7 +89,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void aTableIsCreatedInTheNextEpochAndAnotherOneOfThatNameIsRejected() {
+    void aTableIsCreatedInTheNextEpochAndADuplicateNameIsRejected() {
         accept(create("users", 8, 2));
         assertThat(topology.epoch()).isEqualTo(new Epoch(2));
         assertThat(topology.table("users")).contains(new TableInfo("users", new Epoch(2), 8, 2));
@@ -99,7 +99,7 @@ class TopologyStateTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "_", "-a", ".a", "a b", "a/b", "a@b", "tämä", "a\n"})
-    void aTableNameThatIsNotOfTheRightFormIsRejected(String name) {
+    void aMalformedTableNameIsRejected(String name) {
         assertThat(rejected(create(name, 1, 1)).reason()).isEqualTo(ErrorReason.BAD_TABLE_NAME);
     }
 
@@ -117,7 +117,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void partitionsAreOneTo256AndNoneSaidMeansTheDefault() {
+    void aTableHasOneTo256PartitionsOrTheDefaultIfNoCountIsGiven() {
         assertThat(rejected(create("t", 257, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
         assertThat(rejected(create("t", 100_000, 1)).message())
                 .contains("100000")
@@ -132,7 +132,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void replicasAreOneToSevenAndAtMostTheNodesThereAre() {
+    void aTableHasOneToSevenReplicasAndNoMoreThanThereAreNodes() {
         assertThat(rejected(create("t", 1, 0)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
         assertThat(rejected(create("t", 1, 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
         Rejection tooMany = rejected(create("t", 1, 4));
@@ -200,7 +200,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void unknownTablesAndTheSystemsOwnAreNotAltered() {
+    void unknownTablesAndSystemTablesCannotBeAltered() {
         assertThat(rejected(alterTable(
                                 "none",
                                 TableOptions.newBuilder()
@@ -236,7 +236,7 @@ class TopologyStateTest {
 
     @Test
     @Tag("slow")
-    void thereIsALimitForTheNumberOfTables() {
+    void theNumberOfTablesIsLimited() {
         for (int table = topology.tables().size(); table < ClusterLimits.MAX_TABLES; table++) {
             accept(create("t" + table, 1, 1));
         }
@@ -246,7 +246,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void aTableIsDroppedButNoneOfTheSystems() {
+    void onlyExistingUserTablesCanBeDropped() {
         accept(dropTable("default"));
         assertThat(topology.table("default")).isEmpty();
         assertThat(topology.partitionsOn(id("n1"))).hasSize(1);
@@ -255,7 +255,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void aTableMadeAgainIsAnotherOne() {
+    void aRecreatedTableHasANewIdentity() {
         PartitionId before = topology.table("default").orElseThrow().partition(0);
         accept(dropTable("default"));
         accept(create("default", 16, 3));
@@ -264,7 +264,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void aNodeThatComesAgainRaisesAnEpochOnlyIfItChanged() {
+    void aNodeThatRegistersAgainRaisesTheEpochOnlyIfItChanged() {
         assertThat(changes(new RegisterNode(node("n1", 1)))).isEmpty();
         accept(new RegisterNode(node("n1", 5)));
         assertThat(topology.node(id("n1")).orElseThrow().weight()).isEqualTo(5);
@@ -289,7 +289,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void theNewestTermIsRememberedWhateverBecomesOfItsPrimary() {
+    void theNewestTermIsRememberedWhateverHappensToItsPrimary() {
         PartitionId first = topology.table("default").orElseThrow().partition(0);
         accept(reports(report(first, 7, "n2")));
         PartitionInfo known = topology.partition(first).orElseThrow();
@@ -385,7 +385,7 @@ class TopologyStateTest {
 
     @Test
     @Tag("slow")
-    void replicasOfAllTablesTogetherHaveALimitHoweverTheyAreAskedFor() {
+    void theTotalNumberOfReplicasIsLimitedForEveryCommand() {
         for (int node = 4; node <= 7; node++) {
             accept(new RegisterNode(node("n" + node, 1)));
         }
@@ -398,7 +398,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void aBalanceIsDueWhenItIsAskedForAndPausedWhenThatIs() {
+    void balancingCanBeRequestedAndPaused() {
         accept(create("t", 1, 1));
         accept(AdminRequests.rebalance(Optional.of("t"), OptionalLong.empty()));
         assertThat(topology.table("default").orElseThrow().balanceDue()).isFalse();
@@ -419,7 +419,7 @@ class TopologyStateTest {
     }
 
     @Test
-    void anInvariantThatDoesNotHoldIsNamed() {
+    void aViolatedInvariantIsNamed() {
         assertThatThrownBy(() -> PartitionInfo.bootstrapped(PartitionId.META, List.of(id("n1"), id("n1"))))
                 .hasMessageContaining("two replicas on node n1");
         assertThatThrownBy(() -> new Topology(

@@ -27,7 +27,7 @@ class UserRulesTest {
     private long nowMillis = 1_000;
 
     @Test
-    void a_repeated_command_changes_nothing() {
+    void aRepeatedCommandChangesNothing() {
         for (var command : List.of(create("app", "a"), rotate("b", 500), alter().addGrants("admin"))) {
             assertThat(decide(command)).isEqualTo("changed");
             nowMillis++;
@@ -37,7 +37,7 @@ class UserRulesTest {
     }
 
     @Test
-    void a_name_and_a_token_belong_to_one_user() {
+    void aNameAndATokenBelongToOneUser() {
         decide(create("app", "a"));
         decide(rotate("b", 500));
 
@@ -49,7 +49,7 @@ class UserRulesTest {
     }
 
     @Test
-    void what_is_not_given_stays_as_it_is() {
+    void anAlterationKeepsTheFieldsThatAreNotGiven() {
         decide(create("app", "a").setNoScripts(true));
         decide(rotate("b", 500));
         var expected = app().toBuilder();
@@ -63,7 +63,7 @@ class UserRulesTest {
     }
 
     @Test
-    void a_rotation_ends_all_older_tokens_within_its_overlap_and_extends_none() {
+    void aRotationEndsAllOlderTokensWithinItsOverlapAndExtendsNone() {
         decide(create("app", "a"));
         decide(rotate("b", 100));
         decide(rotate("c", 900));
@@ -83,7 +83,7 @@ class UserRulesTest {
     }
 
     @Test
-    void the_history_has_names_only() {
+    void theHistoryHasNamesOnly() {
         decide(create("app", "a"));
         decide(alter().addGrants("admin"));
         decide(rotate("b", 1));
@@ -102,7 +102,7 @@ class UserRulesTest {
     }
 
     @Test
-    void the_number_of_users_is_limited_and_they_survive_encoding() {
+    void theNumberOfUsersIsLimitedAndTheySurviveEncoding() {
         fill(ClusterLimits.MAX_USERS - 1, "read-write:orders");
 
         assertThat(decide(create("app", "a"))).isEqualTo("changed");
@@ -113,7 +113,7 @@ class UserRulesTest {
     }
 
     @Test
-    void the_size_of_users_is_limited_but_a_leaked_token_can_still_be_replaced() {
+    void theSizeOfUsersIsLimitedButALeakedTokenCanStillBeReplaced() {
         String large = "admin:" + "t,".repeat(500) + "t";
         decide(create("app", "a"));
         fill(230, large);

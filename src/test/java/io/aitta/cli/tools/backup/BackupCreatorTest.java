@@ -164,7 +164,7 @@ class BackupCreatorTest extends BackupFixture {
      * full.
      */
     @Test
-    void theNextBackupBeginsAnewWhateverBecameOfTheOneBefore() throws IOException {
+    void aNewBackupReplacesAnInterruptedBackup() throws IOException {
         source.fault = (partition, number) -> {
             if (partition == 3) {
                 throw new Killed();
@@ -188,7 +188,7 @@ class BackupCreatorTest extends BackupFixture {
     }
 
     @Test
-    void aBackupThatCannotBeResumedSaysWhy() throws IOException {
+    void aBackupThatCannotBeResumedReportsTheReason() throws IOException {
         source.fault = (partition, number) -> {
             throw new Killed();
         };
@@ -258,7 +258,7 @@ class BackupCreatorTest extends BackupFixture {
     }
 
     @Test
-    void aTableWithDataIsNotOverwrittenUnlessTold() throws IOException {
+    void aTableWithDataIsOverwrittenOnlyOnRequest() throws IOException {
         source.replicas = 3;
         backup(BackupCreator.Options.DEFAULT).run();
         var before = content("t");
@@ -310,7 +310,7 @@ class BackupCreatorTest extends BackupFixture {
     }
 
     @Test
-    void whatIsNotThereIsSaid() throws IOException {
+    void anUnknownTableIsNamed() throws IOException {
         assertThatThrownBy(() -> backup(BackupCreator.Options.of(Manifest.Scope.of("nope")))
                         .run())
                 .isInstanceOf(BackupException.class)

@@ -60,7 +60,7 @@ class BackupFilesTest extends BackupFixture {
     }
 
     @Test
-    void allIsWellAsLongAsNothingHappens() throws IOException {
+    void intactBackupsPassVerification() throws IOException {
         assertThat(problems()).isEmpty();
         assertThat(files(".records")).hasSize(6);
         assertThat(BackupRepository.in(root).catalog().manifest(2).orElseThrow().holdsAllData())
@@ -86,7 +86,7 @@ class BackupFilesTest extends BackupFixture {
     }
 
     @Test
-    void aFileThatIsCutOffOrTooLongIsNamed() throws IOException {
+    void aTruncatedOrOverlongFileIsNamed() throws IOException {
         Path file = files(".records").get(0);
         byte[] before = Files.readAllBytes(file);
         for (int length = 0; length < before.length; length++) {
@@ -98,7 +98,7 @@ class BackupFilesTest extends BackupFixture {
     }
 
     @Test
-    void aFileThatIsMissingOrAnotherOneIsNamed() throws IOException {
+    void aMissingOrSwappedFileIsNamed() throws IOException {
         Path file = files("00000.records").get(0);
         Path other = files("00001.records").get(0);
         byte[] before = Files.readAllBytes(file);
@@ -112,7 +112,7 @@ class BackupFilesTest extends BackupFixture {
     }
 
     @Test
-    void aWholeFileOfAnEarlierTimeIsNotTakenForThisOne() throws IOException {
+    void anIntactFileOfAnotherBackupIsDetected() throws IOException {
         String name = "u." + target.table("u").orElseThrow().getCreatedEpoch() + "/00000.records";
         Path file = directoryOf(root, 1).resolve(name);
         Path elsewhere = root.resolveSibling(root.getFileName() + "-elsewhere");

@@ -142,7 +142,7 @@ class BackupLogTest {
     }
 
     @Test
-    void aFullBackupIsDueWhenItShortensARestoreOrLetsOldFilesGo() {
+    void aFullBackupIsDueWhenItShortensARestoreOrLetsOldFilesBeDeleted() {
         var day = Duration.ofDays(1);
         var forever = Optional.<Duration>empty();
         assertThat(ContinuousBackup.reasonToReplace(day, GIB, GIB + 1, forever)).isPresent();
@@ -160,7 +160,7 @@ class BackupLogTest {
     }
 
     @Test
-    void aPartitionIsIdleOnlyIfAMajorityOfItsVotersSaysSo() {
+    void aPartitionIsIdleOnlyIfAMajorityOfItsVotersConfirmsIt() {
         var shipped = new Position(7, 1);
         assertThat(PartitionPoller.endsAt(voters(7, 7, -1).build(), shipped)).isTrue();
         assertThat(PartitionPoller.endsAt(voters(7, 7, 8).build(), shipped)).isFalse();

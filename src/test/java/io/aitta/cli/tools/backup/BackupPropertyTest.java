@@ -58,7 +58,7 @@ class BackupPropertyTest extends BackupFixture {
 
     @ParameterizedTest(name = "seed {0}, restored to {1} partitions, changes trimmed: {2}")
     @CsvSource({"1, 1, false", "2, 2, false", "3, 7, false", "4, 2, true"})
-    void everyBackupAndEveryPointInTimeBetweenIsRestoredAsItWas(long seed, int partitions, boolean trims)
+    void everyBackupAndEveryPointInTimeBetweenIsRestoredExactly(long seed, int partitions, boolean trims)
             throws IOException {
         var random = new Random(seed);
         var backups = new ArrayList<Map<ByteString, Row>>();

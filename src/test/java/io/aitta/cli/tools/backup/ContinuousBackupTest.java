@@ -390,7 +390,7 @@ class ContinuousBackupTest extends BackupFixture {
     }
 
     @Test
-    void aTableThatCannotBeReadHoldsUpNoOtherAndCatchesUp() throws IOException {
+    void anUnreadableTableDelaysNoOtherTableAndCatchesUpLater() throws IOException {
         createFilled("u", 1, 5);
         begin();
         source.beforeRead = request -> {
@@ -519,7 +519,7 @@ class ContinuousBackupTest extends BackupFixture {
     }
 
     @Test
-    void whatCanNeverSucceedIsRejectedAtOnce() throws IOException {
+    void aBackupThatCanNeverSucceedIsRejectedAtOnce() throws IOException {
         shell.runLine("backup show " + root).fails(1, "shows the other backups\n");
         shell.runLine("backup create " + root + " --follow -t nope").fails(3, "'aitta table list' shows all\n");
         source.clusterVersion = 1;

@@ -46,7 +46,7 @@ class ReplayedRowsTest extends SingleNodeFixture {
     }
 
     @Test
-    void fieldsFollowTheirKeyAndOnlyThoseThatWereLeft() throws Exception {
+    void theRemainingFieldsOfAHashFollowItsKey() throws Exception {
         rows.changeFields(fields("h", "a", "1", "b", "2"));
         rows.changeFields(fields("h", "a", null, "c", "3"));
         rows.set(event(Event.Kind.KIND_SET, "k").setValue(bytes("v")).build());
@@ -54,7 +54,7 @@ class ReplayedRowsTest extends SingleNodeFixture {
     }
 
     @Test
-    void whatTakesTheKeyTakesItsFields() throws Exception {
+    void removingOrOverwritingAKeyRemovesItsFields() throws Exception {
         for (String key : List.of("a", "b", "c", "d")) {
             rows.changeFields(fields(key, "f", "1"));
         }

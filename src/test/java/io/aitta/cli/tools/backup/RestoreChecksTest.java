@@ -73,14 +73,14 @@ class RestoreChecksTest extends BackupFixture {
     }
 
     @Test
-    void theTemporaryDirectoryIsUnusable() {
+    void anUnusableTemporaryDirectoryFailsTheRestoreBeforeDataIsChanged() {
         assertThatThrownBy(() -> restoreIn(temporary.resolve("missing")))
                 .hasMessageContainingAll("missing", "--temp-dir");
         assertThat(content("a")).isEqualTo(before);
     }
 
     @Test
-    void aLaterTableCannotBeCreated() {
+    void aTableThatCannotBeCreatedFailsTheRestoreBeforeDataIsChanged() {
         dropTable("b");
         proxy.edit(
                 CreateTableRequest.class,
@@ -90,7 +90,7 @@ class RestoreChecksTest extends BackupFixture {
     }
 
     @Test
-    void aValueIsTooLargeForTheCluster() {
+    void aValueTooLargeForTheClusterFailsTheRestoreBeforeDataIsChanged() {
         alterTable("a", TableOptions.newBuilder().setMaxValueBytes(200));
         // As if the cluster's limit were below 1,000 bytes.
         var tooLarge = ByteString.copyFrom(new byte[(16 << 20) + 1]);
@@ -106,7 +106,7 @@ class RestoreChecksTest extends BackupFixture {
     }
 
     @Test
-    void whatAKilledRestoreHasLeftIsRemovedByTheNext() throws IOException {
+    void theLeftoversOfAKilledRestoreAreRemovedByTheNextRestore() throws IOException {
         Path left = Files.createDirectories(temporary.resolve("aitta-restore-123/partition"));
         Files.createFile(left.resolveSibling("lock"));
         Path running = Files.createDirectories(temporary.resolve("aitta-restore-456/partition"));

@@ -46,7 +46,7 @@ class RetentionTest {
     }
 
     @Test
-    void aBackupStaysWhileAnyPartitionOfAKeptOneNeedsIt() throws IOException {
+    void aBackupIsKeptWhileAnyPartitionOfARetainedBackupNeedsIt() throws IOException {
         backUp(Scope.CLUSTER, 0, 0);
         backUp(Scope.CLUSTER, 0, 0);
         backUp(Scope.CLUSTER, 2, 0);
@@ -60,7 +60,7 @@ class RetentionTest {
     }
 
     @Test
-    void backupsOfOneTableDoNotPushOutThoseOfTheCluster() throws IOException {
+    void tableBackupsDoNotDisplaceClusterBackups() throws IOException {
         backUp(Scope.of("t"), 0);
         backUp(Scope.CLUSTER, 1);
         backUp(Scope.of("t"), 2);

@@ -193,7 +193,7 @@ class S3BackupTest extends BackupFixture {
     }
 
     @Test
-    void whatAKilledRunHasLeftIsIgnoredAndThenRemoved() throws Exception {
+    void theLeftoversOfAKilledRunAreIgnoredAndThenRemoved() throws Exception {
         var table = createTable("t", 1).withDeadline(TIMEOUT);
         succeeds("backup create " + url + " -t t");
         var random = new Random(1);
@@ -230,7 +230,7 @@ class S3BackupTest extends BackupFixture {
     }
 
     @Test
-    void ofTwoRunsAtOnceTheFirstToCompleteCounts() throws IOException {
+    void theFirstOfTwoConcurrentRunsToCompleteWins() throws IOException {
         createFilled("t", 1, 100);
         succeeds("backup create " + url + " -t t");
         var isDue = new AtomicBoolean(true);
@@ -254,7 +254,7 @@ class S3BackupTest extends BackupFixture {
     }
 
     @Test
-    void aServerWithoutConditionalWritesIsAskedFirst() throws IOException {
+    void aServerWithoutConditionalWritesGetsAnExistenceCheckFirst() throws IOException {
         var exists = new AtomicBoolean();
         var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         server.createContext("/", exchange -> {

@@ -80,7 +80,7 @@ class SegmentedBackupTest extends BackupFixture {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
-    void anInterruptedBackupUnderWritesContinuesAndRestoresTheStateOfItsLastSnapshot(long seed) throws IOException {
+    void aBackupResumedUnderWritesRestoresTheStateOfItsLastSnapshot(long seed) throws IOException {
         var random = new Random(seed);
         write(random, 4 * KEYS);
         var atLastSnapshot = new AtomicReference<Map<String, Object>>();
@@ -253,7 +253,7 @@ class SegmentedBackupTest extends BackupFixture {
     }
 
     @Test
-    void anIncrementalBackupContinuesAndEndsAlthoughWritesOutpaceIt() throws IOException {
+    void anIncrementalBackupResumesAndCompletesAlthoughWritesOutpaceIt() throws IOException {
         var random = new Random(5);
         backUp(source, SMALL_SEGMENT_BYTES);
         write(random, KEYS);
@@ -272,7 +272,7 @@ class SegmentedBackupTest extends BackupFixture {
     }
 
     @Test
-    void withoutTheChangesBetweenItsSegmentsAPartitionStartsAgainAndFinallyUsesOneSnapshot() throws IOException {
+    void aPartitionWhoseChangesWereTrimmedRestartsAndFinallyUsesOneSnapshot() throws IOException {
         write(new Random(6), 4 * KEYS);
         source.hasTrimmedChanges = true;
         var writes = new AtomicInteger();
@@ -324,7 +324,7 @@ class SegmentedBackupTest extends BackupFixture {
 
     @ParameterizedTest
     @ValueSource(strings = {"00", "0003", "000161", "000461"})
-    void aCursorThatIsNoRowOfABackupIsRejected(String hex) {
+    void aCursorThatIsNotARowOfABackupIsRejected(String hex) {
         var request = ReadPartitionRequest.newBuilder().setTable("t").setCursor(ByteString.fromHex(hex));
         try (var stream = aitta.client().readPartition(request.build())) {
             assertThatThrownBy(() -> stream.next(TIMEOUT))

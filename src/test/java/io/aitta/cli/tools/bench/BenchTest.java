@@ -66,7 +66,7 @@ class BenchTest {
     }
 
     @Test
-    void everyWorkloadDoesItsKindsOfOperationsAndFindsAllItWrote() throws Exception {
+    void everyWorkloadRunsItsOperationsAndReadsBackAllItsWrites() throws Exception {
         for (Workload workload : Workload.values()) {
             for (BenchPlan plan : List.of(plan(workload, 4, 8, 0, BRIEF), together(workload, 4, 8, 0, BRIEF))) {
                 var report = run(plan);
@@ -87,7 +87,7 @@ class BenchTest {
     }
 
     @Test
-    void clientsTimesBatchOperationsAreInFlightAndNoMore() throws Exception {
+    void operationsInFlightAreLimitedToClientsTimesBatchSize() throws Exception {
         run(plan(Workload.WRITE, 3, 7, 0, BRIEF));
         store.forgetMost();
         run(plan(Workload.READ, 3, 7, 0, BRIEF));
@@ -102,7 +102,7 @@ class BenchTest {
     }
 
     @Test
-    void withATargetAPauseOfTheStoreIsInTheLatenciesOfAllThatWereDueInIt() throws Exception {
+    void aTargetRateCorrectsLatenciesForCoordinatedOmission() throws Exception {
         var duration = Duration.ofSeconds(1);
         var pause = Duration.ofMillis(500);
         store.pauseOnceAfter(100, pause);
@@ -118,7 +118,7 @@ class BenchTest {
     }
 
     @Test
-    void whatWasDueAndNeverBegunIsSaid() throws Exception {
+    void operationsThatWereDueButNeverStartedAreReported() throws Exception {
         store.pauseOnceAfter(0, Duration.ofMillis(700));
         var report = run(plan(Workload.READ, 1, 1, 1_000, BRIEF));
         assertThat(report.behind()).isGreaterThan(300);
@@ -136,7 +136,7 @@ class BenchTest {
     }
 
     @Test
-    void whatWasDueInTheWarmUpAndNeverBegunIsNotCounted() throws Exception {
+    void operationsThatWereDueInTheWarmUpButNeverStartedAreNotCounted() throws Exception {
         store.pauseOnceAfter(0, Duration.ofMillis(1_200));
         var report = run(plan(Workload.READ, 1, 1, 500, BRIEF, false, KEYS, Duration.ofMillis(600)));
         assertThat((double) (report.operations() + report.behind())).isCloseTo(200, within(2.0));
@@ -151,7 +151,7 @@ class BenchTest {
     }
 
     @Test
-    void aValueThatNobodyWroteForItsKeyAndOneThatIsGoneAreErrors() throws Exception {
+    void wrongAndMissingValuesAreErrors() throws Exception {
         // With few keys, each key is read many times, even on a slow machine.
         var bench = new Bench(store, plan(Workload.READ, 2, 4, 0, BRIEF, false, 8, Duration.ZERO), second -> {});
         bench.load();
@@ -171,7 +171,7 @@ class BenchTest {
     }
 
     @Test
-    void aRunThatIsStoppedTellsWhatItMeasured() throws Exception {
+    void aStoppedRunReportsItsMeasurements() throws Exception {
         var bench = new Bench[1];
         bench[0] = new Bench(store, plan(Workload.READ, 2, 4, 0, Duration.ofMinutes(10)), second -> bench[0].stop());
         bench[0].load();

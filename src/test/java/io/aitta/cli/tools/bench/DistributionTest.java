@@ -24,7 +24,7 @@ class DistributionTest {
     }
 
     @Test
-    void uniformTakesEachKeyAboutAsOften() {
+    void uniformChoosesEachKeyAboutEquallyOften() {
         double each = (double) ROLLS / KEYS;
         assertThat(Arrays.stream(counts(Distribution.UNIFORM)).boxed())
                 .allSatisfy(count -> assertThat((double) count).isCloseTo(each, within(0.4 * each)));
@@ -62,7 +62,7 @@ class DistributionTest {
     }
 
     @Test
-    void latestTakesTheNewestMostOften() {
+    void latestChoosesTheNewestKeysMostOften() {
         var counts = counts(Distribution.LATEST);
         assertThat(counts[KEYS - 1]).isEqualTo(Arrays.stream(counts).max().orElseThrow());
         assertThat(counts[KEYS - 1]).isGreaterThan(5 * counts[KEYS - 10]);
@@ -78,7 +78,7 @@ class DistributionTest {
     }
 
     @Test
-    void aKeyIsChosenOnceItAndAllBeforeItAreInserted() {
+    void aKeyIsChosenOnlyAfterItAndAllEarlierKeysAreInserted() {
         var keys = new KeySpace(Distribution.LATEST, 1);
         long first = keys.begin();
         long second = keys.begin();
@@ -92,7 +92,7 @@ class DistributionTest {
     }
 
     @Test
-    void theKindsOfAWorkloadComeInTheirParts() {
+    void aWorkloadMixesItsOperationsInTheStatedProportions() {
         for (Workload workload : Workload.values()) {
             var kinds = IntStream.range(0, 100).mapToObj(workload::kind).toList();
             assertThat(kinds.stream().distinct().filter(workload::has))

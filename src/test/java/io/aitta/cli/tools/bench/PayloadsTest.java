@@ -14,7 +14,7 @@ import net.jqwik.api.constraints.LongRange;
 
 class PayloadsTest {
     @Property(tries = 200)
-    void aValueIsKnownAsThatOfItsKeyAndOfNoOther(
+    void aValueIsRecognizedAsBelongingOnlyToItsKey(
             @ForAll @LongRange(min = 0) long number,
             @ForAll long stamp,
             @ForAll @IntRange(min = Payloads.HEADER_BYTES, max = 3_000) int bytes) {
@@ -26,7 +26,7 @@ class PayloadsTest {
     }
 
     @Property(tries = 200)
-    void anyChangeOfAValueIsSeen(
+    void anyChangeOfAValueIsDetected(
             @ForAll long stamp,
             @ForAll @IntRange(min = 0, max = 99) int at,
             @ForAll @IntRange(min = 1, max = 255) int by) {
@@ -50,7 +50,7 @@ class PayloadsTest {
     }
 
     @Property(tries = 20)
-    void valuesTooShortToTellAreOfTheLengthAskedForAllTheSame(@ForAll @IntRange(min = 0, max = 15) int bytes) {
+    void valuesTooShortToVerifyStillHaveTheRequestedLength(@ForAll @IntRange(min = 0, max = 15) int bytes) {
         var payloads = new Payloads(bytes);
         assertThat(payloads.value(1, 2).size()).isEqualTo(bytes);
         assertThat(payloads.isOf(1, payloads.value(1, 2))).isFalse();

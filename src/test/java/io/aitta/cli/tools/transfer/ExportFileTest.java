@@ -64,7 +64,7 @@ class ExportFileTest {
                 "[]",
                 "{"
             })
-    void corruptProgressIsRejectedAndTheFileStaysAsItIs(String progress) throws IOException {
+    void corruptProgressIsRejectedAndTheFileIsUnchanged(String progress) throws IOException {
         Files.writeString(ExportFile.sidecarOf(file), progress.replace('\'', '"'));
         assertThatThrownBy(() -> ExportFile.resume(file, RowFormat.JSONL, WHAT))
                 .isInstanceOf(IOException.class)

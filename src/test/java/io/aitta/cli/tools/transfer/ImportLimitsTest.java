@@ -89,7 +89,7 @@ class ImportLimitsTest {
     }
 
     @Test
-    void aRowThatMayBeWrittenIsNotCalledRejected() throws IOException {
+    void aRowWithAnUnknownOutcomeIsNotReportedAsRejected() throws IOException {
         var tries = new AtomicInteger();
         run(
                 1,

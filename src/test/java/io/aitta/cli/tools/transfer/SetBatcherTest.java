@@ -42,7 +42,7 @@ class SetBatcherTest {
     }
 
     @Test
-    void aLoneWriteIsSentAtOnceAndLaterOnesWhenTheyFillABatchOrNothingIsInFlight() {
+    void aLoneWriteIsSentAtOnceAndLaterWritesAreBatched() {
         for (int i = 0; i < 1 + 256 + 3; i++) {
             set("key-" + i);
         }

@@ -243,7 +243,7 @@ class TransferPropertyTest {
     }
 
     @Example
-    void theLastOfManyRowsOfAKeyStays() throws IOException {
+    void theLastOfManyRowsOfAKeyWins() throws IOException {
         var text = new StringBuilder();
         var late = new ArrayList<CompletableFuture<Boolean>>();
         var written = new TreeMap<String, String>();

@@ -1,7 +1,5 @@
 package io.aitta.common;
 
-import java.util.concurrent.TimeUnit;
-
 /**
  * Decides whether a sender of batches may send the next one before the earlier ones have their responses.
  *
@@ -23,12 +21,12 @@ public final class Pipelining {
     private static final int PACED_BATCHES_PER_ROUND_TRIP = 16;
 
     /** A round trip that takes at least this long counts as slow. */
-    private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final long SLOW_NANOS = 10_000_000;
 
     /** Batches overlap after this many slow round trips in a row, if no round trip was fast for {@link #MEMORY_NANOS}. */
     private static final int MIN_SLOW_ROUND_TRIPS = 8;
 
-    private static final long MEMORY_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final long MEMORY_NANOS = 10_000_000_000L;
 
     private int slowRoundTrips;
     private boolean hadFastRoundTrip;

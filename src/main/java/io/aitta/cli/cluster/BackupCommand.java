@@ -69,7 +69,7 @@ final class BackupCommand extends CommandGroup {
 
         @Override
         public final Integer call() {
-            try (var backups = BackupRepository.open(location, io().environment())) {
+            try (var backups = BackupLocations.open(location, io().environment())) {
                 return run(backups);
             } catch (BackupException | IOException e) {
                 throw failed(e);
@@ -162,7 +162,7 @@ final class BackupCommand extends CommandGroup {
                 Numbers.checkWithin("--keep", keep, 1, MAX_KEEP);
             }
             checkFollowOptions();
-            try (var backups = BackupRepository.open(location, io().environment())) {
+            try (var backups = BackupLocations.open(location, io().environment())) {
                 if (follow) {
                     return follow(backups);
                 }

@@ -51,7 +51,7 @@ final class BackupSalvageCommand extends CliCommand {
 
     @Override
     public Integer call() {
-        try (var backups = BackupRepository.open(location, io().environment());
+        try (var backups = BackupLocations.open(location, io().environment());
                 var locked = StoppedNode.open(dataDir);
                 var tables = StoredTables.open(dataDir)) {
             return salvage(tables, backups);

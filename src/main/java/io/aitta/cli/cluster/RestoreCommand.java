@@ -105,7 +105,7 @@ final class RestoreCommand extends AdminCliCommand {
                 partitions == null ? OptionalInt.empty() : OptionalInt.of(partitions),
                 overwrite,
                 temporary);
-        try (var backups = BackupRepository.open(location, io().environment())) {
+        try (var backups = BackupLocations.open(location, io().environment())) {
             return restore(backups, options);
         } catch (BackupException | IOException e) {
             throw BackupCommand.failed(e);

@@ -2,8 +2,6 @@ package io.aitta.cli.tools.backup;
 
 import io.aitta.cli.tools.backup.BackupException.Corrupt;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
-import io.aitta.config.ConfigException;
-import io.aitta.config.LocalPaths;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -12,7 +10,6 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -106,31 +103,12 @@ public final class BackupRepository implements Closeable {
 
     private final BackupStorage storage;
 
-    BackupRepository(BackupStorage storage) {
+    public BackupRepository(BackupStorage storage) {
         this.storage = storage;
     }
 
     public static BackupRepository in(Path directory) {
         return new BackupRepository(new DirectoryStorage(directory));
-    }
-
-    /**
-     * @param location a directory, or {@code s3://BUCKET/PREFIX}
-     * @param environment the process's environment variables, of which those named {@code AWS_*} configure S3
-     * @throws ConfigException if the location or a variable is invalid
-     */
-    public static BackupRepository open(String location, Map<String, String> environment) {
-        if (location.isBlank()) {
-            throw new ConfigException("the name of a file or directory is missing");
-        }
-        if (location.startsWith("s3:")) {
-            return new BackupRepository(S3Storage.open(location, environment));
-        }
-        if (LocalPaths.isUrl(location)) {
-            throw new ConfigException("the location is a URL of an unsupported kind: give a local directory, or"
-                    + " s3://BUCKET/PREFIX with the server in AWS_ENDPOINT_URL");
-        }
-        return in(Path.of(location));
     }
 
     /** The absolute path or the URL. */

@@ -11,7 +11,7 @@ import java.util.Optional;
  * Where the files of backups are. A name is relative, with slashes. A file appears completely or not at all, and is never
  * changed. Thread-safe. A storage that fails throws {@link IOException} or {@link BackupException}.
  */
-interface BackupStorage extends Closeable {
+public interface BackupStorage extends Closeable {
     /** A file that is being written. Closing it without a commit discards it. Not thread-safe. */
     interface Upload extends Closeable {
         void write(byte[] bytes) throws IOException;

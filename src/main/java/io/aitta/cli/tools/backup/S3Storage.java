@@ -34,7 +34,7 @@ import software.amazon.awssdk.utils.Md5Utils;
  * and the SDK can retry each request. Several parts are in flight, because one connection to S3 carries less than
  * 100 MB/s. There are no locks: {@code If-None-Match} decides who gets a name.
  */
-final class S3Storage implements BackupStorage {
+public final class S3Storage implements BackupStorage {
     private static final Pattern URL = Pattern.compile("s3://([A-Za-z0-9][A-Za-z0-9._-]{2,62})((?:/[\\w.=+@-]+)*)/?");
 
     /**
@@ -70,7 +70,7 @@ final class S3Storage implements BackupStorage {
     }
 
     /** @throws ConfigException if the URL or the environment is invalid */
-    static BackupStorage open(String url, Map<String, String> environment) {
+    public static BackupStorage open(String url, Map<String, String> environment) {
         var parts = URL.matcher(url);
         if (!parts.matches() || (url + "/").matches(".*/\\.\\.?/.*")) {
             // The URL is not repeated, because it may have a password.

@@ -126,7 +126,7 @@ class S3BackupTest extends BackupFixture {
         var events = new ContinuousBackupTest.Events();
         for (int run = 1; run <= 3; run++) {
             put("t", "key-" + run, "before run " + run);
-            try (var backups = BackupRepository.open(url, s3.environment());
+            try (var backups = new BackupRepository(S3Storage.open(url, s3.environment()));
                     var backup = new ContinuousBackup(backups, source, options, events, tuning)) {
                 backup.ship();
                 backup.merge();
@@ -179,7 +179,7 @@ class S3BackupTest extends BackupFixture {
                     .deadline(Duration.ofSeconds(60))
                     .build();
             new BackupCreator(
-                            BackupRepository.open(arguments[1], System.getenv()),
+                            new BackupRepository(S3Storage.open(arguments[1], System.getenv())),
                             BackupSource.of(client, Duration.ofSeconds(60)),
                             BackupCreator.Options.of(Manifest.Scope.of("t")),
                             now -> {
@@ -242,7 +242,7 @@ class S3BackupTest extends BackupFixture {
                 succeeds("backup create " + url + " -t t --keep 1");
             }
         };
-        try (var backups = BackupRepository.open(url, s3.environment())) {
+        try (var backups = new BackupRepository(S3Storage.open(url, s3.environment()))) {
             var slower = new BackupCreator(
                     backups, source, BackupCreator.Options.of(Manifest.Scope.of("t")), now -> {}, warning -> {});
             assertThatThrownBy(slower::run).hasMessageContaining("at the same time, and completed first");

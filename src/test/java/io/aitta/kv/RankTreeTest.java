@@ -5,12 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.common.SizeLimits;
-import io.aitta.common.SlotRange;
 import io.aitta.kv.RankTree.Node;
 import io.aitta.kv.RankTree.Shape;
 import io.aitta.kv.SortedSetValue.Entry;
-import io.aitta.proto.record.v1.Effects;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -261,19 +258,11 @@ class RankTreeTest {
 
     /** Runs one operation, and applies its changes as a replica does. */
     private void change(Shape shape, Consumer<SortedSetValue> operation) {
-        var rows = new MeteredRows(state, SlotRange.ALL, NO_LIMIT, new WorkMemory(0).claim());
-        var keys = new KeySpace(rows, SlotRange.ALL, 1, state.revision, true);
-        keys.onPrimary(new LogClock(1), new RemovalHistory(0).begin(state.revision));
-        keys.begin(SizeLimits.DEFAULT_REQUEST);
+        var keys = KeySpaces.begin(state, NO_LIMIT);
         var set = open(keys, KEY, shape);
         operation.accept(set);
         set.save("test");
-        keys.commit();
-        state.changes = List.of();
-        state.write(Effects.newBuilder()
-                .addAllChanges(keys.changes())
-                .setRevision(keys.revision())
-                .build());
+        KeySpaces.commit(keys, state);
     }
 
     private void add(int from, int to) {
@@ -284,7 +273,7 @@ class RankTreeTest {
     }
 
     private static KeySpace readOnly(MemoryState state) {
-        return KeySpace.readOnly(state, SlotRange.ALL, state.revision, 1, NO_LIMIT, new WorkMemory(0).claim());
+        return KeySpaces.readOnly(state, NO_LIMIT);
     }
 
     private static SortedSetValue open(KeySpace keys, ByteString key, Shape shape) {

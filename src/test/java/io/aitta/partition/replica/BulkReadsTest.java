@@ -213,7 +213,7 @@ class BulkReadsTest {
 
     @Test
     void aStrongScanIsRejectedWithoutAMajority() {
-        replica.publish(Statuses.cutOff(0));
+        FakeReplicas.publish(replica, Statuses.cutOff(0));
         assertThat(((Rejection) scan(query(KeySpan.ALL, null, 10, "", false), ReadLevel.STRONG)).reason())
                 .isEqualTo(ErrorReason.NO_QUORUM);
     }
@@ -221,7 +221,7 @@ class BulkReadsTest {
     @Test
     void thePrimaryIsAskedIfASecondaryIsTooStale() {
         set("a", "1");
-        replica.publish(Statuses.secondaryOf(Statuses.N2, 1));
+        FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1));
         assertThat(scan(query(KeySpan.ALL, null, 10, "", false), new ReadLevel.Eventual(1)))
                 .isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
     }
@@ -230,13 +230,13 @@ class BulkReadsTest {
     @ValueSource(booleans = {true, false})
     void aPrimaryThatIsDeposedWhileItTakesTheSnapshotForwardsTheScan(boolean isLeasedAtFirst) {
         set("a", "1");
-        before("cachingView", () -> replica.publish(Statuses.secondaryOf(Statuses.N2, 1)));
+        before("cachingView", () -> FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1)));
         if (!isLeasedAtFirst) {
             // The replica's actor starts the scan instead of the calling thread.
-            replica.publish(Statuses.primary(N1, 1, System.nanoTime() - 1));
+            FakeReplicas.publish(replica, Statuses.primary(N1, 1, System.nanoTime() - 1));
             node.onLeaseRequest = () -> {
                 node.onLeaseRequest = () -> {};
-                replica.publish(Statuses.primary(N1, 1));
+                FakeReplicas.publish(replica, Statuses.primary(N1, 1));
             };
         }
         assertThat(scan(query(KeySpan.ALL, null, 10, "", false), ReadLevel.STRONG))
@@ -253,7 +253,7 @@ class BulkReadsTest {
                     }
                     return method.invoke(rows, arguments);
                 }));
-        replica.publish(Statuses.primary(N1, 2));
+        FakeReplicas.publish(replica, Statuses.primary(N1, 2));
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.Optional;
@@ -11,6 +12,21 @@ import org.apache.pekko.actor.typed.ActorRef;
 /** Replicas of a node without a log. The test says when they change. For the tests of packages that use replicas. */
 public final class FakeReplicas {
     private FakeReplicas() {}
+
+    /** Returns a node without replicas, whose time the test controls. */
+    public static LocalReplicas node(NodeClock clock) {
+        return new LocalReplicas(clock);
+    }
+
+    /** Returns a replica whose binlog is not open, and that its node does not know until {@link #register}. */
+    public static LocalReplica create(
+            NodeId self, PartitionId partition, ActorRef<Replica.Command> front, ReplicaStore store, LocalReplicas node) {
+        return new LocalReplica(self, partition, front, store, node);
+    }
+
+    public static void register(LocalReplicas node, LocalReplica replica) {
+        node.add(replica);
+    }
 
     /** @param front receives the requests; null if none are sent */
     public static LocalReplica add(

@@ -65,7 +65,7 @@ class RequestTransportTest {
             network = new FakeTransport(id, process);
             network.network = (to, message) -> ends.get(to).network.receive(id, message);
             transport = new RequestTransport(
-                    network, new LocalReplicas(new NodeClock(() -> 1, () -> nanos)), (partition, request) -> {
+                    network, FakeReplicas.node(new NodeClock(() -> 1, () -> nanos)), (partition, request) -> {
                         assertThat(partition).isEqualTo(P);
                         requests.add((Replica.Request) request);
                     });

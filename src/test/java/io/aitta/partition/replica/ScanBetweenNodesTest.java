@@ -67,7 +67,7 @@ class ScanBetweenNodesTest {
         rows = store.replica(PARTITION);
         var placements = new FakePlacements();
         placements.elsewhere = true;
-        connected(N2, portOfN2, holding, placements).node().hold(rows).publish(Statuses.primary(N2, 0));
+        FakeReplicas.publish(connected(N2, portOfN2, holding, placements).node().hold(rows), Statuses.primary(N2, 0));
         var asker = connected(N1, portOfN1, asking, placements);
         var knownToN1 = asker.health();
         router = asker.node().router;

@@ -78,7 +78,7 @@ class SnapshotFetcherTest {
         // This store does not support snapshots.
         var store = new FakeReplicaStore();
         var local =
-                new LocalReplica(N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store, new LocalReplicas());
+                FakeReplicas.create(N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store, new LocalReplicas());
         var log = KIT.<ReplicaLog.Command>createTestProbe();
         var snapshots = SnapshotTransport.start(receiver, new FakeHealth(), command -> {});
         var fetch =

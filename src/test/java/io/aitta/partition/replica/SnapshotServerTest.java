@@ -52,7 +52,7 @@ class SnapshotServerTest {
 
     private final TestProbe<Reply> receiver = KIT.createTestProbe();
     private final AtomicLong nanos = new AtomicLong();
-    private final LocalReplicas replicas = new LocalReplicas(new NodeClock(System::currentTimeMillis, nanos::get));
+    private final LocalReplicas replicas = FakeReplicas.node(new NodeClock(System::currentTimeMillis, nanos::get));
     private long correlation;
     private RocksStore store;
     private ReplicaStore rows;
@@ -63,7 +63,7 @@ class SnapshotServerTest {
         // With a smaller write buffer, compactions would read blocks too.
         store = RocksStore.open(directory, 8 << 20, 128 << 20);
         rows = store.replica(PARTITION);
-        replicas.add(new LocalReplica(
+        FakeReplicas.register(replicas, FakeReplicas.create(
                 N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows, replicas));
         replicas.setClusterVersion(2);
         var random = new Random(1);
@@ -193,8 +193,7 @@ class SnapshotServerTest {
     }
 
     private void become(Status.Role role) {
-        replicas.get(PARTITION)
-                .publish(new Status(
+        FakeReplicas.publish(replicas.get(PARTITION), new Status(
                         role,
                         new Term(1),
                         Optional.empty(),

@@ -19,7 +19,7 @@ class SpareBandwidthTest {
     private boolean hasClients;
     private boolean hasIdleThread = true;
 
-    private final LocalReplicas replicas = new LocalReplicas(new NodeClock(() -> now / 1_000_000, () -> now));
+    private final LocalReplicas replicas = FakeReplicas.node(new NodeClock(() -> now / 1_000_000, () -> now));
     private final Queue<Runnable> probes = new ArrayDeque<>();
     private final SpareBandwidth spare = new SpareBandwidth(new ClientDelays(replicas, () -> commitNanos, probes::add));
 

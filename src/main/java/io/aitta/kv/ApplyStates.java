@@ -16,7 +16,7 @@ import java.util.Optional;
 public final class ApplyStates {
     private ApplyStates() {}
 
-    static Optional<Following> followingOf(ApplyStateRecordOrBuilder state) {
+    public static Optional<Following> followingOf(ApplyStateRecordOrBuilder state) {
         return state.hasFollowing() ? Optional.of(state.getFollowing()) : Optional.empty();
     }
 

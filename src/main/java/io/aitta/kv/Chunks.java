@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
  */
 public final class Chunks {
     /** The size of a full chunk. It is part of the format of log entries, the store and backups. */
-    static final int BYTES = 8 << 10;
+    public static final int BYTES = 8 << 10;
 
     /**
      * The maximum size in bytes of a string that is stored in one row. Reading chunks takes a snapshot and a seek,
@@ -41,12 +41,12 @@ public final class Chunks {
         return (int) Elements.numberAt(metadata, 0, Integer.BYTES);
     }
 
-    static ByteString metadata(int length) {
+    public static ByteString metadata(int length) {
         return Elements.bigEndian(length, Integer.BYTES);
     }
 
     /** The number of chunks that cover a string of {@code length} bytes. */
-    static int count(int length) {
+    public static int count(int length) {
         return (int) (((long) length + BYTES - 1) / BYTES);
     }
 

@@ -16,10 +16,10 @@ import java.util.List;
  */
 public final class EffectsCodec {
 
-    static final int RECORD_VERSION = 7;
+    public static final int RECORD_VERSION = 7;
 
     /** The version of an entry that writes or unpacks {@link PackedRows}. Release 0.1.0 rejects it. */
-    static final int PACKED_RECORD_VERSION = 8;
+    public static final int PACKED_RECORD_VERSION = 8;
 
     private EffectsCodec() {}
 

@@ -140,7 +140,7 @@ public final class Elements {
     }
 
     /** Opens the collection with this header, expired or not. */
-    static Elements of(KeySpace keys, ByteString key, StoredValue header) {
+    public static Elements of(KeySpace keys, ByteString key, StoredValue header) {
         return new Elements(keys, key, ValueTypes.of(header), header, 0, false);
     }
 
@@ -155,7 +155,7 @@ public final class Elements {
      * The stored names of all rows of a collection, even if it has expired, so that the rows can be deleted one by one.
      * Null if there are more than {@link #FEW_ROWS}, or if the operation has no budget left to read them.
      */
-    static List<ByteString> fewNames(KeySpace keys, ByteString key, StoredValue header) {
+    public static List<ByteString> fewNames(KeySpace keys, ByteString key, StoredValue header) {
         if (Chunks.isChunked(header)) {
             int length = Chunks.length(header);
             return Chunks.count(length) <= FEW_ROWS ? Chunks.names(length) : null;

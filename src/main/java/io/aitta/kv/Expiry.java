@@ -17,7 +17,7 @@ public final class Expiry {
                 || hasPassed(hash.lastMillis(), nowMillis) && hash.fields(row.getFields()) == hash.expiring();
     }
 
-    static boolean hasPassed(long millis, long nowMillis) {
+    public static boolean hasPassed(long millis, long nowMillis) {
         return millis != 0 && millis <= nowMillis;
     }
 
@@ -30,7 +30,7 @@ public final class Expiry {
     }
 
     /** As {@link #dueMillis(StoredValue)}, for the row that a change writes. */
-    static long dueMillis(ChangeOrBuilder change) {
+    public static long dueMillis(ChangeOrBuilder change) {
         return dueMillis(change.getExpiresAtMillis(), change.getType(), change.getValue());
     }
 

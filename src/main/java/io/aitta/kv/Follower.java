@@ -54,7 +54,7 @@ public final class Follower {
      * The state after a change; empty if the partition does not follow. Deleting all keys stops the following, because
      * the table is then no longer a copy of the Redis data.
      */
-    static Optional<Following> after(Optional<Following> before, Change change) {
+    public static Optional<Following> after(Optional<Following> before, Change change) {
         if (change.hasFollowing()) {
             return Optional.of(change.getFollowing())
                     .filter(next -> !next.getRun().isEmpty());

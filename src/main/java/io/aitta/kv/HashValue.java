@@ -31,7 +31,7 @@ import java.util.random.RandomGenerator;
  */
 public final class HashValue {
     /** The keyspace event of fields that have expired. */
-    static final String EXPIRED = "hexpired";
+    public static final String EXPIRED = "hexpired";
 
     private static final byte RESERVED = (byte) 255;
     private static final ByteString ESCAPED = ByteString.copyFrom(new byte[] {RESERVED, 0});
@@ -253,7 +253,7 @@ public final class HashValue {
      * @return the number of removed fields: at most {@code limit}, and fewer if their rows are large, but at least one
      *     if any field has expired
      */
-    int removeExpired(int limit, int keyBytes) {
+    public int removeExpired(int limit, int keyBytes) {
         var names = new ArrayList<ByteString>();
         long[] bytes = {0};
         visitExpired(name -> {
@@ -313,7 +313,7 @@ public final class HashValue {
     }
 
     /** How many expiry times of fields a change writes. */
-    static long timesIn(Change change) {
+    public static long timesIn(Change change) {
         return change.getType() != VALUE_TYPE_HASH || change.getValue().isEmpty()
                 ? 0
                 : change.getFieldsList().stream()

@@ -206,7 +206,7 @@ public final class KeySpace {
         });
     }
 
-    MeteredRows rows() {
+    public MeteredRows rows() {
         return rows;
     }
 
@@ -252,7 +252,7 @@ public final class KeySpace {
     }
 
     /** The version that a key gets if the current operation writes it. */
-    long version() {
+    public long version() {
         return revision + 1;
     }
 
@@ -359,7 +359,7 @@ public final class KeySpace {
     }
 
     /** Completes and logs a change of {@link Elements}. */
-    void putCollection(Change.Builder change) {
+    public void putCollection(Change.Builder change) {
         row(change.getKey()).ifPresent(old -> replaceExpiry(old, change));
         mayHoldCollections = true;
         dropSupersededMetadata(change.getKey());
@@ -389,7 +389,7 @@ public final class KeySpace {
      * Whether the current operation may create packed collections. Existing packed collections can always be read and
      * written.
      */
-    boolean mayPack() {
+    public boolean mayPack() {
         return mayPack;
     }
 
@@ -398,7 +398,7 @@ public final class KeySpace {
      *
      * @param names the stored names of all its rows; null if they are not known
      */
-    void deleteCollection(Change.Builder change, List<ByteString> names) {
+    public void deleteCollection(Change.Builder change, List<ByteString> names) {
         get(change.getKey()).ifPresent(old -> {
             change.setKind(Change.Kind.DELETE).setVersion(version()).setStaleExpiryMillis(Expiry.dueMillis(old));
             add(names == null || PackedRows.isPacked(old) ? dropFields(old, change) : dropFields(names, change));
@@ -572,7 +572,7 @@ public final class KeySpace {
     }
 
     /** Whether an operation that may stop at any point, such as the removal of expired keys, should stop now. */
-    boolean shouldYield() {
+    public boolean shouldYield() {
         return hasYielded || !rows.hasHeadroom() || rows.isExhausted();
     }
 

@@ -11,7 +11,7 @@ import java.util.function.BiPredicate;
  * that exceeds a limit is aborted with {@link LimitExceeded} at once, whatever it was doing. One that touches a row of
  * another partition is aborted with {@link WrongPartition}.
  */
-final class MeteredRows implements RowReader, RowLayout.Writer {
+public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /** Aborts an operation as a whole: unlike {@link Rejected}, a transaction does not catch it. */
     static final class LimitExceeded extends RuntimeException {
@@ -56,13 +56,13 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     static final int MIN_READ_BYTES = 64 << 20;
 
     /** Optional work, such as the removal of expired keys, stops when the operation's changes reach this many bytes. */
-    static final int OPTIONAL_LOG_BYTES = 250_000;
+    public static final int OPTIONAL_LOG_BYTES = 250_000;
 
     /**
      * The bytes that are counted for a written row in addition to its key and its value, for the overhead of its Java
      * objects.
      */
-    static final int ROW_OVERHEAD = 64;
+    public static final int ROW_OVERHEAD = 64;
 
     /**
      * An operation claims {@link WorkMemory} in steps of this size. The first step needs no claim, so that a small
@@ -120,7 +120,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     /** The size limit for the changes of the current operation, in bytes. */
-    int maxBytes() {
+    public int maxBytes() {
         return maxBytes;
     }
 
@@ -181,7 +181,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     /** The size of the changes of the current operation. */
-    long operationLogBytes() {
+    public long operationLogBytes() {
         return logBytes - logBytesAtSavepoint;
     }
 
@@ -205,7 +205,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     /** Whether the current operation has used less than half of its read limit. */
-    boolean hasReadLessThanHalf() {
+    public boolean hasReadLessThanHalf() {
         return readBytes - readBytesAtSavepoint < Math.max(MIN_READ_BYTES, maxBytes) / 2;
     }
 
@@ -295,7 +295,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
      * Aborts the current operation if {@code bytes} exceeds its size limit. Callers that buffer writes check early,
      * before the buffer takes more memory.
      */
-    void requireWritable(long bytes) {
+    public void requireWritable(long bytes) {
         if (bytes > maxBytes) {
             throw new LimitExceeded("change", maxBytes);
         }

@@ -25,7 +25,7 @@ public final class PackedRows {
      * The maximum size of the packed rows, in bytes. Every write to a packed collection logs and stores all its rows,
      * so a higher limit would make small writes expensive. The limit is not part of the format.
      */
-    static final int MAX_BYTES = 1 << 10;
+    public static final int MAX_BYTES = 1 << 10;
 
     static final PackedRows EMPTY = new PackedRows(new byte[0], new int[1]);
 

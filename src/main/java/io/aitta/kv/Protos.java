@@ -5,11 +5,11 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
 
 /** Protobuf decoding for the write path, where values are large and short-lived. */
-final class Protos {
+public final class Protos {
     private Protos() {}
 
     /** Decodes without copying: the byte fields of the result are views of {@code bytes}. */
-    static <T> T parse(Parser<T> parser, ByteString bytes) throws InvalidProtocolBufferException {
+    public static <T> T parse(Parser<T> parser, ByteString bytes) throws InvalidProtocolBufferException {
         var in = bytes.newCodedInput();
         in.enableAliasing(true);
         return parser.parseFrom(in);

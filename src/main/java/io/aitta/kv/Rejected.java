@@ -13,7 +13,7 @@ public final class Rejected extends Exception {
 
     private final ErrorReason reason;
 
-    Rejected(ErrorReason reason, String message) {
+    public Rejected(ErrorReason reason, String message) {
         super(message, null, false, false);
         this.reason = reason;
     }

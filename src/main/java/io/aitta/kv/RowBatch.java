@@ -45,7 +45,7 @@ public final class RowBatch implements RowLayout.Writer {
     }
 
     /** The number of different rows that are written or deleted, without those of deleted ranges. */
-    int size() {
+    public int size() {
         return rows.size();
     }
 
@@ -81,11 +81,11 @@ public final class RowBatch implements RowLayout.Writer {
     }
 
     /** Sets the point to which {@link #rollBack} returns. */
-    void savepoint() {
+    public void savepoint() {
         undo = new ArrayList<>(2);
     }
 
-    void rollBack() {
+    public void rollBack() {
         var steps = undo;
         undo = null;
         for (int i = steps.size() - 1; i >= 0; i--) {

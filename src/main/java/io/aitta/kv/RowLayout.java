@@ -96,7 +96,7 @@ public final class RowLayout {
         return rows;
     }
 
-    static void write(Change change, Writer rows) {
+    public static void write(Change change, Writer rows) {
         var key = change.getKey();
         if (change.getStaleExpiryMillis() != 0) {
             rows.delete(new ExpiryEntry(change.getStaleExpiryMillis(), key).rowKey());
@@ -115,7 +115,7 @@ public final class RowLayout {
         }
     }
 
-    static boolean deletesAllKeys(Change change) {
+    public static boolean deletesAllKeys(Change change) {
         return change.getKind() == Change.Kind.RANGE_DELETED
                 && change.getKey().isEmpty()
                 && change.getTo().isEmpty();
@@ -238,7 +238,7 @@ public final class RowLayout {
         return span.to().isEmpty() ? end(bucket, VALUE) : row(bucket, VALUE, span.to());
     }
 
-    static byte[] field(ByteString key, ByteString name) {
+    public static byte[] field(ByteString key, ByteString name) {
         return row(bucketFor(key), FIELD, new FieldKey(key, name).row());
     }
 
@@ -247,14 +247,14 @@ public final class RowLayout {
     }
 
     /** The key before the entries of a bucket's expiry index with this time. */
-    static byte[] expiryBound(int bucket, long millis) {
+    public static byte[] expiryBound(int bucket, long millis) {
         return ByteBuffer.allocate(PREFIX_BYTES + Long.BYTES)
                 .put(start(bucket, EXPIRY))
                 .putLong(millis)
                 .array();
     }
 
-    static byte[] session(int bucket, ByteString clientId, int slot) {
+    public static byte[] session(int bucket, ByteString clientId, int slot) {
         var bytes = ByteBuffer.allocate(PREFIX_BYTES + clientId.size() + Integer.BYTES)
                 .put(start(bucket, SESSION));
         clientId.copyTo(bytes);
@@ -270,7 +270,7 @@ public final class RowLayout {
     }
 
     /** Visits the rows of one session. */
-    static void visitSession(RowReader rows, int bucket, ByteString clientId, BiConsumer<byte[], byte[]> visitor) {
+    public static void visitSession(RowReader rows, int bucket, ByteString clientId, BiConsumer<byte[], byte[]> visitor) {
         rows.visit(session(bucket, clientId, 0), session(bucket, clientId, Integer.MAX_VALUE), (key, row) -> {
             // The range can also contain rows of another client, if one of the two client ids is a prefix of the other.
             if (clientIdOf(key).equals(clientId)) {
@@ -280,11 +280,11 @@ public final class RowLayout {
         });
     }
 
-    static ByteString clientIdOf(byte[] sessionKey) {
+    public static ByteString clientIdOf(byte[] sessionKey) {
         return ByteString.copyFrom(sessionKey, PREFIX_BYTES, sessionKey.length - PREFIX_BYTES - Integer.BYTES);
     }
 
-    static int slotOf(byte[] sessionKey) {
+    public static int slotOf(byte[] sessionKey) {
         return ByteBuffer.wrap(sessionKey).getInt(sessionKey.length - Integer.BYTES);
     }
 

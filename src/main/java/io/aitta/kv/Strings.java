@@ -31,7 +31,7 @@ public final class Strings {
     }
 
     /** See {@link Chunks#whole}. */
-    static StoredValue whole(KeySpace keys, ByteString key, StoredValue row) {
+    public static StoredValue whole(KeySpace keys, ByteString key, StoredValue row) {
         if (Chunks.isChunked(row)) {
             keys.hold(Chunks.length(row));
         }

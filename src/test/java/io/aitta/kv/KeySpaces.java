@@ -6,11 +6,11 @@ import io.aitta.proto.record.v1.Effects;
 import java.util.List;
 
 /** Opens a {@link KeySpace} without an {@link Evaluator}, for the tests that call the data types directly. */
-final class KeySpaces {
+public final class KeySpaces {
     private KeySpaces() {}
 
     /** Begins an operation as a primary does. */
-    static KeySpace begin(MemoryState state, TimeLimit limit) {
+    public static KeySpace begin(MemoryState state, TimeLimit limit) {
         var rows = new MeteredRows(state, SlotRange.ALL, limit, new WorkMemory(0).claim());
         var keys = new KeySpace(rows, SlotRange.ALL, 1, state.revision, true);
         keys.onPrimary(new LogClock(1), new RemovalHistory(0).begin(state.revision));
@@ -19,7 +19,7 @@ final class KeySpaces {
     }
 
     /** Ends the operation, and applies its changes as a replica does. */
-    static void commit(KeySpace keys, MemoryState state) {
+    public static void commit(KeySpace keys, MemoryState state) {
         keys.commit();
         state.changes = List.of();
         state.write(Effects.newBuilder()
@@ -28,7 +28,7 @@ final class KeySpaces {
                 .build());
     }
 
-    static KeySpace readOnly(MemoryState state, TimeLimit limit) {
+    public static KeySpace readOnly(MemoryState state, TimeLimit limit) {
         return KeySpace.readOnly(state, SlotRange.ALL, state.revision, 1, limit, new WorkMemory(0).claim());
     }
 }

@@ -16,29 +16,29 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** Runs Redis commands on a partition in memory, and returns replies in the form of {@code RespClient}. */
-final class MemoryRedis {
-    final MemoryState state = new MemoryState();
+public final class MemoryRedis {
+    public final MemoryState state = new MemoryState();
 
     /** The number of packed chunks in the last reply to a read. */
-    int chunks;
+    public int chunks;
 
-    int maxReplyBytes = SizeLimits.DEFAULT_REQUEST;
+    public int maxReplyBytes = SizeLimits.DEFAULT_REQUEST;
 
-    int maxWriteBytes = Commands.MAX_BYTES;
+    public int maxWriteBytes = Commands.MAX_BYTES;
 
-    long nowMillis = 1;
+    public long nowMillis = 1;
 
     /** That of the requests. */
-    int clusterVersion = Release.CURRENT.maxVersion();
+    public int clusterVersion = Release.CURRENT.maxVersion();
 
     private int seed;
 
     /** @param line words that are separated by single spaces. Each character is one byte */
-    Object call(String line) {
+    public Object call(String line) {
         return call(line.split(" "));
     }
 
-    Object call(String... words) {
+    public Object call(String... words) {
         var command = Commands.command(Stream.of(words)
                 .map(word -> ByteString.copyFrom(word, StandardCharsets.ISO_8859_1))
                 .toArray());
@@ -51,7 +51,7 @@ final class MemoryRedis {
         return outcome.hasRejected() ? "-ERR " + outcome.getRejected().getMessage() : plain(outcome.getRedis());
     }
 
-    List<Object> list(String line) {
+    public List<Object> list(String line) {
         return new ArrayList<>((List<?>) call(line));
     }
 

@@ -31,27 +31,27 @@ import java.util.function.BiPredicate;
 
 /** A partition in memory, with a primary's evaluator. Its rows are written only from encoded log entries. */
 public final class MemoryState implements RowReader {
-    final WorkMemory workMemory = new WorkMemory(1 << 20);
-    final TreeMap<byte[], byte[]> rows = new TreeMap<>(Arrays::compareUnsigned);
+    public final WorkMemory workMemory = new WorkMemory(1 << 20);
+    public final TreeMap<byte[], byte[]> rows = new TreeMap<>(Arrays::compareUnsigned);
     private final ArrayDeque<byte[]> uncommitted = new ArrayDeque<>();
     private final SessionTable.Limits limits;
-    final ApplyStateRecord.Builder applied = ApplyStateRecord.newBuilder();
+    public final ApplyStateRecord.Builder applied = ApplyStateRecord.newBuilder();
     private Evaluator evaluator;
 
     /** What watchers see of the entries of the last {@link #apply}. */
-    List<Change> changes = List.of();
+    public List<Change> changes = List.of();
 
     /** The entries of the last {@link #apply}. */
-    final List<byte[]> entries = new ArrayList<>();
+    public final List<byte[]> entries = new ArrayList<>();
 
     long timestampMillis;
-    long revision;
+    public long revision;
     long sessionFloorMillis;
 
     /** The number of reads, and the size of the rows that they returned. */
-    long reads;
+    public long reads;
 
-    long readBytes;
+    public long readBytes;
 
     /** How far the monotonic clock advances whenever it is read. */
     long tickNanos;
@@ -69,7 +69,7 @@ public final class MemoryState implements RowReader {
         this.limits = limits;
     }
 
-    List<Outcome> apply(long nowMillis, byte[]... operations) {
+    public List<Outcome> apply(long nowMillis, byte[]... operations) {
         return apply(nowMillis, List.of(operations));
     }
 
@@ -126,7 +126,7 @@ public final class MemoryState implements RowReader {
     }
 
     /** Continues with a new evaluator, as after a failover. Uncommitted entries are lost. */
-    void reload() {
+    public void reload() {
         evaluator = null;
         uncommitted.clear();
     }
@@ -176,7 +176,7 @@ public final class MemoryState implements RowReader {
                 workMemory);
     }
 
-    Optional<String> read(String key) {
+    public Optional<String> read(String key) {
         return stored(ByteString.copyFromUtf8(key), timestampMillis)
                 .map(value -> value.getValue().toStringUtf8());
     }
@@ -207,7 +207,7 @@ public final class MemoryState implements RowReader {
     }
 
     /** The rows of each collection, packed or not. Checks that its header knows their number, and that it has one encoding. */
-    Map<ByteString, TreeMap<ByteString, ByteString>> fields() {
+    public Map<ByteString, TreeMap<ByteString, ByteString>> fields() {
         var fields = new HashMap<ByteString, TreeMap<ByteString, ByteString>>();
         forEach(RowLayout.FIELD, (key, row) -> {
             var field = FieldKey.of(RowLayout.keyIn(key));
@@ -231,7 +231,7 @@ public final class MemoryState implements RowReader {
         return fields;
     }
 
-    List<ExpiryEntry> expiryIndex() {
+    public List<ExpiryEntry> expiryIndex() {
         var entries = new ArrayList<ExpiryEntry>();
         forEach(RowLayout.EXPIRY, (key, row) -> entries.add(ExpiryEntry.of(key)));
         entries.sort(Comparator.comparingLong(ExpiryEntry::expiresAtMillis)

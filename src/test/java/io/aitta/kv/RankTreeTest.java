@@ -22,7 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares sorted sets with a model, with nodes so tiny that trees get deep, and checks the invariants of the trees. */
-class RankTreeTest {
+public class RankTreeTest {
     private static final int SEEDS = Integer.getInteger("aitta.ranks.seeds", 2);
     private static final Shape TINY = new Shape(4, 3, 16);
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
@@ -202,7 +202,7 @@ class RankTreeTest {
     // ---- helpers ------------------------------------------------------------------------------------------------
 
     /** Checks all sorted sets, which commands have written. */
-    static void checkAll(MemoryState state) {
+    public static void checkAll(MemoryState state) {
         state.values().forEach((key, header) -> {
             if (header.getType() == VALUE_TYPE_SORTED_SET) {
                 assertThat(new Checker(state, key, Shape.DEFAULT).largestLeaf)

@@ -16,18 +16,18 @@ import java.util.stream.Stream;
  * The ACL command, which shows the users of the cluster and of the token file. It cannot change users: Redis's rules
  * are about commands and keys, and cannot be translated faithfully into Aitta's roles for tables.
  */
-final class AclCommands {
+public final class AclCommands {
     /** The heap size of a line of a reply, without its text. */
     private static final int LINE_BYTES = 96;
 
     private AclCommands() {}
 
-    static Plan acl(Request request) {
+    public static Plan acl(Request request) {
         return switch (request.word(1)) {
             case "WHOAMI" -> {
                 ServerCommands.requireSize(request, 2);
                 boolean isOpen = request.services.permissions().isOpen();
-                yield Reply.bulk(isOpen ? ConnectionCommands.DEFAULT_USER : request.client.caller.name());
+                yield Reply.bulk(isOpen ? ConnectionCommands.DEFAULT_USER : request.client.caller().name());
             }
             case "USERS" -> list(request, ConnectionCommands.DEFAULT_USER, User::getName);
             case "LIST" -> list(request, "user default on nopass ~* &* +@all", AclCommands::rules);
@@ -82,7 +82,7 @@ final class AclCommands {
                     .map(line)
                     .distinct()
                     .toList();
-            request.client.collected.require(
+            request.client.collected().require(
                     lines.stream().mapToLong(text -> LINE_BYTES + text.length()).sum());
             return CompletableFuture.completedFuture(Reply.of(lines));
         });

@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
  * Plans commands that may block, such as BLPOP and XREAD. An <em>attempt</em> runs the command once without blocking,
  * and replies nil if it finds nothing.
  */
-final class BlockingCommands {
+public final class BlockingCommands {
     /** The maximum number of keys on which a command may block. It is limited because each attempt reads them all. */
     private static final int MAX_KEYS = 1024;
 
@@ -21,10 +21,10 @@ final class BlockingCommands {
 
     private BlockingCommands() {}
 
-    static Plan plan(Request request, DataCommand command) {
+    public static Plan plan(Request request, DataCommand command) {
         var attempt = attempt(request);
         var blocking = command.blocking(request).orElse(null);
-        if (blocking == null || request.isQueued) {
+        if (blocking == null || request.isQueued()) {
             return attempt;
         }
         if (blocking.keys().size() > MAX_KEYS) {

@@ -23,8 +23,8 @@ import java.util.Set;
  * The state of one client connection. Only one thread at a time changes it; other threads may see slightly stale
  * values.
  */
-final class Client {
-    static final String DEFAULT_TABLE = "default";
+public final class Client {
+    public static final String DEFAULT_TABLE = "default";
     /** The heap overhead of a queued command, including its share of the transaction. */
     private static final int QUEUED_OVERHEAD_BYTES = 512;
 
@@ -48,16 +48,16 @@ final class Client {
         SKIP_NEXT
     }
 
-    final long id;
-    final String address;
-    final String localAddress;
+    public final long id;
+    public final String address;
+    public final String localAddress;
     /** Whether replies that name nodes (MOVED, CLUSTER, SENTINEL) use their external addresses, if they have any. */
-    final boolean isExternal;
+    public final boolean isExternal;
     /** Whether the client is connected to a Sentinel port instead of a Redis port. */
-    final boolean isOnSentinelPort;
+    public final boolean isOnSentinelPort;
 
-    final long sinceMillis = System.currentTimeMillis();
-    final Outbox outbox;
+    public final long sinceMillis = System.currentTimeMillis();
+    public final Outbox outbox;
 
     /** The command that began most recently; null before the client's first command. */
     Command lastCommand;
@@ -122,8 +122,56 @@ final class Client {
         this.outbox = new Outbox(address, new Invalidations(() -> subscriptionCount() > 0));
     }
 
+    public Waiter waiter() {
+        return waiter;
+    }
+
+    public Tracker tracker() {
+        return tracker;
+    }
+
+    public void setTracker(Tracker tracker) {
+        this.tracker = tracker;
+    }
+
+    public Reservation trackingMemory() {
+        return trackingMemory;
+    }
+
+    public Reservation subscriptionMemory() {
+        return subscriptionMemory;
+    }
+
+    public String name() {
+        return name;
+    }
+
+    public String table() {
+        return table;
+    }
+
+    public Principal caller() {
+        return caller;
+    }
+
+    public ReadLevel readLevel() {
+        return readLevel;
+    }
+
+    public void setFollowsRedirects(boolean followsRedirects) {
+        this.followsRedirects = followsRedirects;
+    }
+
+    public boolean isGone() {
+        return isGone;
+    }
+
+    public Reservation collected() {
+        return collected;
+    }
+
     /** Checks a permission without an entry in the audit log. */
-    boolean may(Role role, String anyTable) {
+    public boolean may(Role role, String anyTable) {
         var principal = caller;
         return principal != null && principal.has(role, anyTable);
     }
@@ -132,16 +180,16 @@ final class Client {
      * The blocking command that has found nothing and now waits at its primary, in line with the blocked clients of all
      * nodes. Null if the client is not blocked, or its first attempt has not completed yet.
      */
-    Waiter blockedBy() {
+    public Waiter blockedBy() {
         var running = waiter;
         return running != null && running.isWaiting() ? running : null;
     }
 
-    Map<ByteString, Subscription> subscriptions(Subscription.Kind kind) {
+    public Map<ByteString, Subscription> subscriptions(Subscription.Kind kind) {
         return subscriptions.get(kind.ordinal());
     }
 
-    int subscriptionCount() {
+    public int subscriptionCount() {
         int count = 0;
         for (var ofKind : subscriptions) {
             count += ofKind.size();
@@ -161,7 +209,7 @@ final class Client {
      * The consistency for reads of keys. It is always strong while tracking is on: if a stale value reached the
      * client's cache after the key's invalidation, nothing would ever remove it.
      */
-    ReadLevel levelOfKeyReads() {
+    public ReadLevel levelOfKeyReads() {
         return tracker == null ? readLevel : ReadLevel.STRONG;
     }
 
@@ -179,7 +227,7 @@ final class Client {
     void beginCommand(Command command) {
         // CLIENT CACHING holds for the next command other than CLIENT, or for the next transaction.
         if (tracker != null && !isInTransaction() && !lastCommand.name().equals("client")) {
-            tracker.hasCachingChoice = false;
+            tracker.setHasCachingChoice(false);
         }
         lastCommand = command;
         lastCommandNanos = System.nanoTime();

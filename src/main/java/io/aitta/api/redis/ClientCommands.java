@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  * The CLIENT command. Only administrators may see or affect other clients. Those clients may be connected to any node,
  * so such subcommands run on all nodes ({@link RedisQueries}).
  */
-final class ClientCommands {
+public final class ClientCommands {
     private ClientCommands() {}
 
     static Plan client(Request request) {
@@ -111,7 +111,7 @@ final class ClientCommands {
     }
 
     /** Runs LIST, KILL or UNBLOCK for the clients of this node. */
-    static RedisReply respond(Call call) {
+    public static RedisReply respond(Call call) {
         return switch (call.word(1)) {
             case "LIST" -> list(call);
             case "KILL" -> kill(call);

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * the methods of this class, none of which blocks, and is woken when their results change. Bytes in either direction
  * are charged to the memory budget while they are buffered here.
  */
-final class ClientSocket {
+public final class ClientSocket {
     private static final Logger LOG = LoggerFactory.getLogger(ClientSocket.class);
     /** Reading pauses when this much input waits, until the connection has run and asks for more. */
     private static final int MAX_UNREAD_BYTES = 64 << 10;
@@ -61,7 +61,7 @@ final class ClientSocket {
      * @param channel must be registered with {@code loop} before any method is called
      * @param wake makes the connection run; it is called on any thread
      */
-    ClientSocket(Channel channel, RoundEventLoop loop, Reservation memory, Runnable wake) {
+    public ClientSocket(Channel channel, RoundEventLoop loop, Reservation memory, Runnable wake) {
         this.channel = channel;
         this.loop = loop;
         this.memory = memory;
@@ -75,7 +75,7 @@ final class ClientSocket {
     }
 
     /** Removes the next chunk of input; null if there is none. */
-    byte[] read() {
+    public byte[] read() {
         byte[] chunk = chunks.poll();
         if (chunk != null) {
             unreadChunkBytes.addAndGet(-chunk.length);
@@ -88,7 +88,7 @@ final class ClientSocket {
      * Sets whether the connection wants more input. Reading from the socket is paused only when unwanted input actually
      * arrives, which saves two system calls for most requests.
      */
-    void setWantsInput(boolean wants) {
+    public void setWantsInput(boolean wants) {
         wantsInput = wants;
         if (wants && isPaused.get() && isPaused.getAndSet(false)) {
             loop.execute(() -> channel.config().setAutoRead(true));
@@ -96,7 +96,7 @@ final class ClientSocket {
     }
 
     /** Whether no further chunks will arrive. Earlier ones may still be unread. */
-    boolean hasInputEnded() {
+    public boolean hasInputEnded() {
         return hasInputEnded;
     }
 
@@ -104,7 +104,7 @@ final class ClientSocket {
      * Ends the input. Anything that the client still sends is read and discarded, so that a client that is in the
      * middle of sending a pipeline can finish and then read its replies.
      */
-    void endInput() {
+    public void endInput() {
         if (!hasInputEnded) {
             hasInputEnded = true;
             loop.execute(() -> channel.config().setAutoRead(true));
@@ -112,19 +112,19 @@ final class ClientSocket {
     }
 
     /** Sends a message, which the caller must not change afterwards. If that fails, the socket is closed. */
-    void write(byte[] message) {
+    public void write(byte[] message) {
         unsentMessages.incrementAndGet();
         memory.add(message.length);
         loop.execute(() -> send(message));
     }
 
     /** Whether the operating system has taken all messages. */
-    boolean hasSentAll() {
+    public boolean hasSentAll() {
         return unsentMessages.get() == 0;
     }
 
     /** Wakes the connection once {@link #hasSentAll} is true, which may be now. */
-    void wakeWhenSent() {
+    public void wakeWhenSent() {
         wakesWhenSent.set(true);
         if (hasSentAll()) {
             wakeIfRequested();
@@ -132,12 +132,12 @@ final class ClientSocket {
     }
 
     /** Whether a write is pending because the socket's send buffer is full: the client is not reading fast enough. */
-    boolean isStalled() {
+    public boolean isStalled() {
         return isStalled;
     }
 
     /** Whether the connection was lost, reset or closed. */
-    boolean isClosed() {
+    public boolean isClosed() {
         return isClosed;
     }
 
@@ -145,7 +145,7 @@ final class ClientSocket {
      * Closes the socket after the pending writes. If some are still unsent because the client is not reading, the
      * socket is reset instead.
      */
-    void close() {
+    public void close() {
         loop.execute(() -> {
             if (hasSentAll()) {
                 channel.close();
@@ -156,7 +156,7 @@ final class ClientSocket {
     }
 
     /** Closes the socket with a TCP reset, which drops all that is unsent. */
-    void reset() {
+    public void reset() {
         loop.execute(this::resetChannel);
     }
 

@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * The clients that are connected to this node's Redis port. Thread-safe; names and other properties of a client may be
  * slightly stale.
  */
-final class Clients {
+public final class Clients {
     private final int limit;
     private final long sinceMillis = System.currentTimeMillis();
     /**
@@ -31,7 +31,7 @@ final class Clients {
         this.limit = limit;
     }
 
-    int limit() {
+    public int limit() {
         return limit;
     }
 
@@ -47,7 +47,7 @@ final class Clients {
     }
 
     /** The connected client with this id; null if there is none. */
-    Client find(long id) {
+    public Client find(long id) {
         return connected.get(id);
     }
 
@@ -76,15 +76,15 @@ final class Clients {
         return allGone != null;
     }
 
-    Collection<Client> all() {
+    public Collection<Client> all() {
         return connected.values();
     }
 
-    int count() {
+    public int count() {
         return connected.size();
     }
 
-    long sinceMillis() {
+    public long sinceMillis() {
         return sinceMillis;
     }
 }

@@ -14,13 +14,13 @@ import java.util.stream.Stream;
 /**
  * CLUSTER and its subcommands. They tell a client the primary of each key, so that it can send commands directly to it.
  */
-final class ClusterCommands {
+public final class ClusterCommands {
     /** Subcommands that only clients in cluster mode use. Such clients can follow MOVED. */
     private static final Set<String> CLUSTER_MODE_SUBCOMMANDS = Set.of("SLOTS", "SHARDS", "NODES");
 
     private ClusterCommands() {}
 
-    static Plan cluster(Request request) {
+    public static Plan cluster(Request request) {
         String subcommand = request.word(1);
         if (subcommand.equals("KEYSLOT")) {
             ServerCommands.requireSize(request, 3);
@@ -34,7 +34,7 @@ final class ClusterCommands {
         var view = new ClusterView(
                 services.node().topology().current(),
                 services.routing().now(),
-                request.client.table,
+                request.client.table(),
                 request.client.isExternal);
         String self = services.node().self().value();
         Reply reply =
@@ -54,7 +54,9 @@ final class ClusterCommands {
                     default -> throw request.unknownSubcommand();
                 };
         ServerCommands.requireSize(request, 2);
-        request.client.followsRedirects |= CLUSTER_MODE_SUBCOMMANDS.contains(subcommand);
+        if (CLUSTER_MODE_SUBCOMMANDS.contains(subcommand)) {
+            request.client.setFollowsRedirects(true);
+        }
         return reply;
     }
 

@@ -8,13 +8,13 @@ import java.util.List;
 import java.util.Optional;
 
 /** Passes broadcasts and changes of the topology to the subscribers of this node. */
-record ClusterListener(Services services) implements Broadcaster.Listener {
+public record ClusterListener(Services services) implements Broadcaster.Listener {
     /**
      * Registers the listeners for broadcasts and topology changes. They stay registered until the node stops.
      *
      * @param onSentinelPort the subscriptions of the Sentinel port, which get only Sentinel's events
      */
-    static void start(Services services, Subscriptions onSentinelPort, Tasks tasks) {
+    public static void start(Services services, Subscriptions onSentinelPort, Tasks tasks) {
         services.node().broadcaster().listen(new ClusterListener(services));
         services.node().topology().subscribe(topology -> tasks.execute(services.notifications()::refresh));
         var sentinel = new Sentinel(services.routing(), List.of(services.subscriptions(), onSentinelPort));

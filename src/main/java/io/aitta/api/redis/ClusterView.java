@@ -18,14 +18,14 @@ import java.util.Optional;
  * Presents a table as a Redis Cluster of nodes and slots. Each partition owns a slot range, whose master is the
  * partition's primary, or another replica while the primary is unreachable.
  */
-final class ClusterView {
+public final class ClusterView {
     /**
      * A node with a Redis port.
      *
      * @param name 40 hexadecimal digits, as in Redis; derived from the node's id
      */
-    record Member(String id, String name, String host, int port) {
-        String endpoint() {
+    public record Member(String id, String name, String host, int port) {
+        public String endpoint() {
             return host + ":" + port;
         }
     }
@@ -81,7 +81,7 @@ final class ClusterView {
         }
     }
 
-    static Optional<Member> member(Node node, boolean isExternal) {
+    public static Optional<Member> member(Node node, boolean isExternal) {
         return at(
                 node,
                 isExternal && node.hasExternal() ? node.getExternal().getRedisEndpoint() : node.getRedisEndpoint());
@@ -106,7 +106,7 @@ final class ClusterView {
                 new Member(node.getId(), nameOf(node.getId()), host, Integer.parseInt(endpoint.substring(colon + 1))));
     }
 
-    static String nameOf(String nodeId) {
+    public static String nameOf(String nodeId) {
         try {
             var sha1 = MessageDigest.getInstance("SHA-1");
             return HexFormat.of().formatHex(sha1.digest(nodeId.getBytes(StandardCharsets.UTF_8)));

@@ -16,9 +16,9 @@ import java.util.List;
  * @param exclusive whether the command runs with no other command of its connection in progress: it waits for all
  *     earlier ones, and later ones wait for it
  */
-record Command(String name, int arity, Right right, Keys keys, boolean exclusive, Handler handler) {
+public record Command(String name, int arity, Right right, Keys keys, boolean exclusive, Handler handler) {
     /** The permission that a command needs. */
-    enum Right {
+    public enum Right {
         /** None. Such a command authenticates the client, or resets or closes the connection. */
         OPEN,
         /** Any valid token. */
@@ -33,7 +33,7 @@ record Command(String name, int arity, Right right, Keys keys, boolean exclusive
         Plan plan(Request request);
     }
 
-    boolean takes(int arguments) {
+    public boolean takes(int arguments) {
         return arity >= 0 ? arguments == arity : arguments >= -arity;
     }
 
@@ -51,7 +51,7 @@ record Command(String name, int arity, Right right, Keys keys, boolean exclusive
     }
 
     /** Whether the argument at a position may be a token or a password. MONITOR and the slow log must not show it. */
-    boolean mayBeSecret(int position) {
+    public boolean mayBeSecret(int position) {
         return switch (name) {
             case "auth" -> position > 0;
             case "acl" -> position > 1;
@@ -77,7 +77,7 @@ record Command(String name, int arity, Right right, Keys keys, boolean exclusive
     }
 
     /** The flags in the reply to COMMAND. Cluster clients use them to find the keys and to choose a replica. */
-    List<String> flags() {
+    public List<String> flags() {
         var flags = new ArrayList<String>();
         // EVAL and EVALSHA get neither flag: they require only the right to read, but their scripts may write.
         if (keys != Keys.NONE && !name.equals("eval") && !name.equals("evalsha")) {
@@ -96,7 +96,7 @@ record Command(String name, int arity, Right right, Keys keys, boolean exclusive
     }
 
     /** The positions of the keys among a request's arguments. The request must have a valid number of arguments. */
-    List<Integer> keysOf(Request request) {
+    public List<Integer> keysOf(Request request) {
         return keys.positions(request);
     }
 }

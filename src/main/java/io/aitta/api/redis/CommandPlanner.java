@@ -22,7 +22,7 @@ import java.util.concurrent.ThreadLocalRandom;
  * {@link Step}. A command such as MGET becomes a step for each key if its keys are in several slots of a sharded table,
  * and a command on the whole table becomes a step for each partition. Each instance serves one request.
  */
-final class CommandPlanner {
+public final class CommandPlanner {
 
     private final Request request;
     private final DataCommand command;
@@ -33,7 +33,7 @@ final class CommandPlanner {
      * @param arguments the arguments after the command's name, with the keys at the same positions as in the request
      * @throws RedisException if the arguments are invalid
      */
-    CommandPlanner(Request request, DataCommand command, List<ByteString> arguments) {
+    public CommandPlanner(Request request, DataCommand command, List<ByteString> arguments) {
         this(request, command.with(arguments));
     }
 
@@ -45,7 +45,7 @@ final class CommandPlanner {
         command.check(whole, table, request.services.node().partitions().nowMillis());
     }
 
-    static Plan plan(Request request, DataCommand command) {
+    public static Plan plan(Request request, DataCommand command) {
         return new CommandPlanner(request, command, request.from(1)).plan();
     }
 
@@ -73,7 +73,7 @@ final class CommandPlanner {
      * @param cursor the {@code next} of the previous page; null for the first one
      * @param maxFields at least 1
      */
-    Step page(ByteString cursor, int maxFields) {
+    public Step page(ByteString cursor, int maxFields) {
         var page = whole.toBuilder().setMaxItems(maxFields);
         if (cursor != null) {
             page.setCursor(cursor);
@@ -81,7 +81,7 @@ final class CommandPlanner {
         return step(slotAt(1), page.build());
     }
 
-    List<Step> steps() {
+    public List<Step> steps() {
         if (command.keys() == Keys.TABLE) {
             return Step.forPartitions(request.table(), SlotRange.ALL, requestOf(whole));
         }

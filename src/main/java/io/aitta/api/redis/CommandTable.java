@@ -16,7 +16,7 @@ import java.util.TreeMap;
  * All supported commands: those of {@link DataCommands}, and those that need the connection or the node. Any other
  * command gets the reply that Redis gives to unknown commands.
  */
-final class CommandTable {
+public final class CommandTable {
     private static final Set<String> SENTINEL_COMMANDS = Set.of(
             "acl",
             "auth",
@@ -131,11 +131,11 @@ final class CommandTable {
         return table;
     }
 
-    Optional<Command> find(String name) {
+    public Optional<Command> find(String name) {
         return Optional.ofNullable(commands.get(name));
     }
 
-    Collection<Command> all() {
+    public Collection<Command> all() {
         return commands.values();
     }
 

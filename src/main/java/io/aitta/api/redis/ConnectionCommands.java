@@ -10,8 +10,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 
 /** Commands that authenticate the client and set the options of its connection. */
-final class ConnectionCommands {
-    static final String DEFAULT_USER = "default";
+public final class ConnectionCommands {
+    public static final String DEFAULT_USER = "default";
 
     private ConnectionCommands() {}
 

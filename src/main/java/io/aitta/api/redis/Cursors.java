@@ -52,10 +52,10 @@ public final class Cursors {
      * @param after the key or field after which the scan continues; null at the beginning of the bucket or hash
      * @param restarts how many times the scan has restarted this bucket
      */
-    record Position(int bucket, ByteString after, int restarts) {
-        static final Position START = new Position(0, null, 0);
+    public record Position(int bucket, ByteString after, int restarts) {
+        public static final Position START = new Position(0, null, 0);
 
-        Position movedTo(int nextBucket, ByteString key) {
+        public Position movedTo(int nextBucket, ByteString key) {
             return new Position(nextBucket, key, nextBucket == bucket ? restarts : 0);
         }
     }
@@ -110,7 +110,7 @@ public final class Cursors {
     }
 
     /** Remembers a position, and returns its cursor. The cursor is 0 only for {@link Position#START}. */
-    synchronized long keep(String scope, Position position) {
+    public synchronized long keep(String scope, Position position) {
         long cursor = position.restarts << RESTARTS_AT | position.bucket;
         if (position.after != null) {
             lastNumber = lastNumber % Integer.MAX_VALUE + 1;
@@ -140,7 +140,7 @@ public final class Cursors {
      *
      * @param mayWait if false, no other node is asked, and the returned future is already completed
      */
-    CompletableFuture<Position> find(String scope, long cursor, boolean mayWait) {
+    public CompletableFuture<Position> find(String scope, long cursor, boolean mayWait) {
         int bucket = (int) (cursor % KeyHash.BUCKETS);
         int restarts = (int) (cursor >>> RESTARTS_AT & MAX_RESTARTS);
         if (cursor >>> NUMBER_AT == 0) {

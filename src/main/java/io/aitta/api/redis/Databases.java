@@ -22,19 +22,19 @@ import java.util.stream.Stream;
  * tables named "1" to "15", which SELECT creates on first use. These 16 tables together act as one Redis server, and
  * every other table acts as a server of its own.
  */
-final class Databases {
+public final class Databases {
     /** The tables, by the numbers of their databases. */
-    static final List<String> TABLES = NumberedDatabases.TABLES;
+    public static final List<String> TABLES = NumberedDatabases.TABLES;
 
     private Databases() {}
 
     /** The database number of a table; 0 for a table that is not a numbered database. */
-    static int numberOf(String table) {
+    public static int numberOf(String table) {
         return Math.max(0, TABLES.indexOf(table));
     }
 
     /** The argument of SELECT for a table. */
-    static String labelOf(String table) {
+    public static String labelOf(String table) {
         return table.equals(Client.DEFAULT_TABLE) ? "0" : table;
     }
 
@@ -112,7 +112,7 @@ final class Databases {
      * The tables that a command on all databases, such as FLUSHALL, covers: the existing numbered databases if the
      * client has selected one, and otherwise only the selected table. Tables for which it lacks the role are left out.
      */
-    static List<TableRoutes> all(Request request, Role role) {
+    public static List<TableRoutes> all(Request request, Role role) {
         var routing = request.services.routing().now();
         var client = request.client;
         return (TABLES.contains(client.table) ? TABLES.stream().filter(routing::hasTable) : Stream.of(client.table))
@@ -133,15 +133,15 @@ final class Databases {
      * The table whose options hold a table's Redis settings: {@code default} for a numbered database, and otherwise the
      * table itself.
      */
-    static String settingsTableOf(RoutingTable routing, String table) {
+    public static String settingsTableOf(RoutingTable routing, String table) {
         return settingsTableOf(routing::hasTable, table);
     }
 
-    static String settingsTableOf(Predicate<String> exists, String table) {
+    public static String settingsTableOf(Predicate<String> exists, String table) {
         return numberOf(table) > 0 && exists.test(Client.DEFAULT_TABLE) ? Client.DEFAULT_TABLE : table;
     }
 
-    static KeyspaceEvents keyspaceEvents(RoutingTable routing, String table) {
+    public static KeyspaceEvents keyspaceEvents(RoutingTable routing, String table) {
         String holder = settingsTableOf(routing, table);
         return KeyspaceEvents.of(
                 routing.hasTable(holder) ? routing.table(holder).keyspaceEvents() : "");

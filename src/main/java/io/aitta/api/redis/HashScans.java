@@ -12,7 +12,7 @@ import java.util.List;
  * The HSCAN command. Its cursors need the node's {@link Cursors}, which a replica cannot use, so it is implemented here
  * by reading pages of HGETALL or HKEYS.
  */
-final class HashScans {
+public final class HashScans {
     private static final long DEFAULT_PAGE = 10;
     private static final int LARGEST_PAGE = 10_000;
 
@@ -26,11 +26,11 @@ final class HashScans {
                 request, DataCommands.named(withValues ? "hgetall" : "hkeys"), List.of(request.bytes(1)));
     }
 
-    static Plan scan(Request request) {
+    public static Plan scan(Request request) {
         var options = ScanOptions.read(request, 3, true);
-        String scope = request.client.table + '\0' + request.text(1);
+        String scope = request.client.table() + '\0' + request.text(1);
         var services = request.services;
-        var found = services.cursors().find(scope, ScanOptions.cursor(request, 2), !request.isQueued);
+        var found = services.cursors().find(scope, ScanOptions.cursor(request, 2), !request.isQueued());
         if (found.isDone()) {
             return scan(request, options, scope, found.join());
         }

@@ -13,7 +13,7 @@ import java.util.function.BooleanSupplier;
  * too many keys accumulate, they are replaced by the message that invalidates everything. So a backlog of invalidations
  * stays small, and never causes a disconnect. Thread-safe.
  */
-final class Invalidations {
+public final class Invalidations {
     private static final int MAX_BYTES = 1 << 20;
     private static final int KEY_OVERHEAD_BYTES = 96;
 
@@ -25,7 +25,7 @@ final class Invalidations {
     private volatile boolean isPending;
 
     /** @param isSubscribed whether the client has a subscription; asked on the connection's thread */
-    Invalidations(BooleanSupplier isSubscribed) {
+    public Invalidations(BooleanSupplier isSubscribed) {
         this.isSubscribed = isSubscribed;
     }
 

@@ -10,8 +10,8 @@ import org.slf4j.LoggerFactory;
  * clients and subscribers would wait forever. A client that connects during the outage is also given a full request
  * deadline. Runs periodically, on one thread at a time.
  */
-final class IsolationCheck implements Runnable {
-    static final Duration INTERVAL = Duration.ofMillis(500);
+public final class IsolationCheck implements Runnable {
+    public static final Duration INTERVAL = Duration.ofMillis(500);
 
     private static final Logger LOG = LoggerFactory.getLogger(IsolationCheck.class);
 
@@ -23,7 +23,7 @@ final class IsolationCheck implements Runnable {
      */
     private Duration cutOffFor = Duration.ZERO;
 
-    IsolationCheck(Services services) {
+    public IsolationCheck(Services services) {
         this.services = services;
     }
 
@@ -36,7 +36,7 @@ final class IsolationCheck implements Runnable {
         }
         long connectedBeforeMillis = System.currentTimeMillis() - deadline.toMillis();
         var waiting = services.clients().all().stream()
-                .filter(client -> client.waiter != null || client.subscriptionCount() > 0)
+                .filter(client -> client.waiter() != null || client.subscriptionCount() > 0)
                 .filter(client -> client.sinceMillis <= connectedBeforeMillis)
                 .toList();
         if (!waiting.isEmpty()) {

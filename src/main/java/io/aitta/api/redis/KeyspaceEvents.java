@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
  * @param flags the setting's characters in the order of {@link #FLAGS}, with A expanded to the classes it stands for
  */
 public record KeyspaceEvents(String flags) {
-    static final String SETTING = "notify-keyspace-events";
+    public static final String SETTING = "notify-keyspace-events";
     /** The names of all channels with notifications begin with this. */
     static final ByteString CHANNEL_PREFIX = ReservedChannels.KEYSPACE;
 
@@ -29,7 +29,7 @@ public record KeyspaceEvents(String flags) {
     private static final String FLAGS = ALL_CLASSES + "nKEm";
 
     /** Parses a value of the setting, ignoring characters that are not flags. */
-    static KeyspaceEvents of(String setting) {
+    public static KeyspaceEvents of(String setting) {
         return new KeyspaceEvents(
                 CharMatcher.anyOf(setting.replace("A", ALL_CLASSES)).retainFrom(FLAGS));
     }

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * get all changes of a table, it disconnects that table's subscribers: Redis clients assume that they have missed
  * nothing as long as their connection is open. Thread-safe.
  */
-final class KeyspaceNotifications {
+public final class KeyspaceNotifications {
     private static final Logger LOG = LoggerFactory.getLogger(KeyspaceNotifications.class);
     private static final long POLL_MILLIS = 20;
 
@@ -43,7 +43,7 @@ final class KeyspaceNotifications {
      */
     private long subscribedEpoch = Long.MAX_VALUE;
 
-    KeyspaceNotifications(RedisServer.NodeServices node, Tasks tasks, Subscriptions subscriptions) {
+    public KeyspaceNotifications(RedisServer.NodeServices node, Tasks tasks, Subscriptions subscriptions) {
         this.node = node;
         this.tasks = tasks;
         this.subscriptions = subscriptions;
@@ -53,7 +53,7 @@ final class KeyspaceNotifications {
      * Starts and stops table feeds to match the current topology and subscriptions. The result completes when all feeds
      * have started, so that no later write can be missed.
      */
-    synchronized CompletableFuture<Void> refresh() {
+    public synchronized CompletableFuture<Void> refresh() {
         var routing = node.routing().now();
         for (var table : List.copyOf(tables.values())) {
             table.feed.endedBy(routing).ifPresent(why -> abort(table, why));
@@ -81,7 +81,7 @@ final class KeyspaceNotifications {
      *
      * @return fails at the request deadline
      */
-    static CompletableFuture<Void> awaitAllNodes(Request request) {
+    public static CompletableFuture<Void> awaitAllNodes(Request request) {
         long epoch = request.services.node().topology().current().getEpoch();
         var query = RedisQueries.query(request, List.of(ByteString.copyFromUtf8(Long.toString(epoch))));
         return poll(request, query, request.services.deadline());
@@ -108,13 +108,13 @@ final class KeyspaceNotifications {
      * Responds to the query of {@link #awaitAllNodes}: 1 if this node has at least the topology epoch in the first
      * argument and all its feeds have started; otherwise 0.
      */
-    static RedisReply respond(RedisQueries.Call call) {
+    public static RedisReply respond(RedisQueries.Call call) {
         boolean isInEffect = call.services.routing().now().topology().getEpoch() >= call.integer(1)
                 && call.services.notifications().refresh().isDone();
         return Replies.integer(isInEffect ? 1 : 0);
     }
 
-    void stopIfUnused() {
+    public void stopIfUnused() {
         if (!subscriptions.wantsKeyspaceEvents()) {
             refresh();
         }

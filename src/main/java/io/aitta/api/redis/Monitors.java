@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** MONITOR: shows the commands that this node receives to the administrators of their tables. Thread-safe. */
-final class Monitors {
+public final class Monitors {
     /** The length at which a line is truncated. Escaping can make a command four times as large. */
     private static final int MAX_LINE_CHARS = 64 << 10;
 
@@ -17,27 +17,27 @@ final class Monitors {
 
     private final Set<Client> clients = ConcurrentHashMap.newKeySet();
 
-    static Plan monitor(Request request) {
-        request.services.permissions().requireAdmin(request, request.client.table);
+    public static Plan monitor(Request request) {
+        request.services.permissions().requireAdmin(request, request.client.table());
         request.services.monitors().clients.add(request.client);
         return Reply.OK;
     }
 
-    boolean contains(Client client) {
+    public boolean contains(Client client) {
         return clients.contains(client);
     }
 
-    void remove(Client client) {
+    public void remove(Client client) {
         clients.remove(client);
     }
 
-    void show(Request request) {
+    public void show(Request request) {
         if (clients.isEmpty()) {
             return;
         }
         String line = line(request);
         for (var monitor : clients) {
-            if (monitor.may(Role.ADMIN, request.client.table)) {
+            if (monitor.may(Role.ADMIN, request.client.table())) {
                 monitor.outbox.push(
                         to -> {
                             // The client may have left monitor mode by RESET since this line was queued.
@@ -57,7 +57,7 @@ final class Monitors {
                 "%d.%06d [%s %s]",
                 now.getEpochSecond(),
                 now.getNano() / 1000,
-                Databases.labelOf(request.client.table),
+                Databases.labelOf(request.client.table()),
                 request.client.address));
         for (int i = 0; i < request.size() && line.length() < MAX_LINE_CHARS; i++) {
             line.append(" \"");

@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
  * message is written after the replies to the commands that began before it arrived, as on a single-threaded server.
  * {@link Invalidations} are written at once, without waiting for replies.
  */
-final class Outbox {
+public final class Outbox {
     private static final Logger LOG = LoggerFactory.getLogger(Outbox.class);
     /**
      * The backlog at which a client is disconnected, as by default for subscribers in Redis. The memory budget may
@@ -38,13 +38,13 @@ final class Outbox {
     private volatile long commandsBegun;
     private long repliesWritten;
 
-    Outbox(String address, Invalidations invalidations) {
+    public Outbox(String address, Invalidations invalidations) {
         this.invalidations = invalidations;
         this.address = address;
     }
 
     /** @param bytes the size of the content */
-    void push(Reply content, int bytes) {
+    public void push(Reply content, int bytes) {
         if (isDisconnected) {
             return;
         }
@@ -79,12 +79,12 @@ final class Outbox {
     }
 
     /** Makes the connection check whether the port is shutting down. */
-    void announceShutdown() {
+    public void announceShutdown() {
         wake.run();
     }
 
     /** Closes the connection without waiting for its replies. */
-    void disconnect() {
+    public void disconnect() {
         isDisconnected = true;
         messages.clear();
         wake.run();
@@ -92,22 +92,22 @@ final class Outbox {
 
     // ---- for the connection's thread ----------------------------------------------------------------------------
 
-    void open(Account account, Runnable wakeConnection) {
+    public void open(Account account, Runnable wakeConnection) {
         invalidations.chargeTo(account.reserve());
         memory = account.reserve();
         wake = wakeConnection;
         memory.onRelease(messages::clear);
     }
 
-    boolean isDisconnected() {
+    public boolean isDisconnected() {
         return isDisconnected;
     }
 
-    void commandBegun() {
+    public void commandBegun() {
         commandsBegun++;
     }
 
-    void replyWritten() {
+    public void replyWritten() {
         repliesWritten++;
     }
 
@@ -116,7 +116,7 @@ final class Outbox {
      *
      * @param isBlocked whether the client is in a blocking command, in which case messages do not wait for its reply
      */
-    Reply poll(boolean isBlocked) {
+    public Reply poll(boolean isBlocked) {
         isWakePending.set(false);
         var invalidation = invalidations.poll();
         if (invalidation != null) {

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /** Authenticates clients, and checks their permissions and quotas. Rejections go to the audit log. Thread-safe. */
-final class Permissions {
+public final class Permissions {
     private final PortSecurity protection;
 
     Permissions(PortSecurity protection) {
@@ -20,7 +20,7 @@ final class Permissions {
     }
 
     /** Whether authentication is disabled because no tokens are configured. */
-    boolean isOpen() {
+    public boolean isOpen() {
         return protection.isOpen();
     }
 
@@ -63,7 +63,7 @@ final class Permissions {
         }
     }
 
-    Authorizer access() {
+    public Authorizer access() {
         return protection.access();
     }
 
@@ -90,7 +90,7 @@ final class Permissions {
     }
 
     /** @param query checks a permission of the client; throws {@link AccessDenied} if it is missing */
-    void require(Request request, Consumer<Principal> query) {
+    public void require(Request request, Consumer<Principal> query) {
         try {
             query.accept(request.client.caller);
         } catch (AccessDenied denied) {
@@ -99,11 +99,11 @@ final class Permissions {
         }
     }
 
-    void requireAdmin(Request request, String table) {
+    public void requireAdmin(Request request, String table) {
         require(request, caller -> caller.require(Role.ADMIN, table));
     }
 
-    void auditChange(Request request, String detail) {
+    public void auditChange(Request request, String detail) {
         var client = request.client;
         protection
                 .audit()
@@ -149,7 +149,7 @@ final class Permissions {
     }
 
     /** @throws RedisException if the table's quota is exhausted */
-    void takeQuota(String table, int keys, int bytes) {
+    public void takeQuota(String table, int keys, int bytes) {
         long wait = keys == 0 || protection.quotas().isEmpty()
                 ? 0
                 : protection.quotas().take(table, keys, bytes);

@@ -9,7 +9,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** The result of parsing a command: its {@link Reply}, or the work needed to produce it. */
-sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
+public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
     /**
      * Reads and writes of keys. Steps in different partitions run concurrently, those in one partition in order.
      *
@@ -29,7 +29,7 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
         }
 
         /** The plan that follows when all steps are done. Throws the first error of a step. */
-        Plan next() {
+        public Plan next() {
             var replies = new ArrayList<RedisReply>(steps.size());
             for (Step step : steps) {
 

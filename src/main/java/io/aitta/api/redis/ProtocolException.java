@@ -1,7 +1,7 @@
 package io.aitta.api.redis;
 
 /** A client violated the Redis protocol. Its connection is closed. */
-final class ProtocolException extends Exception {
+public final class ProtocolException extends Exception {
     private static final long serialVersionUID = 1L;
 
     ProtocolException(String message) {

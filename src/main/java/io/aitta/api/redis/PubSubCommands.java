@@ -23,15 +23,15 @@ import java.util.stream.Stream;
  * The pub/sub commands. Every message is broadcast to every node, so a subscription exists only on its client's node.
  * Other nodes know only the number of subscribers.
  */
-final class PubSubCommands {
+public final class PubSubCommands {
     private PubSubCommands() {}
 
     /** Replies with the number of receivers in the cluster, when all nodes have the message. */
-    static Plan publish(Request request) {
+    public static Plan publish(Request request) {
         var message = Broadcast.newBuilder()
-                .setTable(request.client.table)
+                .setTable(request.client.table())
                 .setPublication(Publications.of(
-                        request, request.client.table, request.services.limits().valueBytes()));
+                        request, request.client.table(), request.services.limits().valueBytes()));
         // Check the capacity while planning. In a transaction the message is sent after the commit, when it is too late
         // to reject the command.
         request.services.node().broadcaster().requireCapacity();
@@ -43,7 +43,7 @@ final class PubSubCommands {
     }
 
     /** Subscribes the client. The confirmations are sent only once no later message can be missed. */
-    static Plan subscribe(Request request, Kind kind) {
+    public static Plan subscribe(Request request, Kind kind) {
         var services = request.services;
         request.from(1).forEach(Publications::channel);
         return new Plan.Async(() -> {
@@ -78,10 +78,10 @@ final class PubSubCommands {
     }
 
     /** Describes which tables the client may read now, including numbered databases that do not exist yet. */
-    static Subscriber readerOf(Request request) {
+    public static Subscriber readerOf(Request request) {
         var reader = Subscriber.newBuilder();
         try {
-            request.client.caller.requireEverywhere(Role.READ_ONLY);
+            request.client.caller().requireEverywhere(Role.READ_ONLY);
             reader.setReadsAllTables(true);
         } catch (AccessDenied onlySome) {
             Stream.concat(
@@ -94,7 +94,7 @@ final class PubSubCommands {
         return reader.build();
     }
 
-    static Plan unsubscribe(Request request, Kind kind) {
+    public static Plan unsubscribe(Request request, Kind kind) {
         var own = request.client.subscriptions(kind);
         var replies = new ArrayList<Reply>();
         for (var name : request.size() > 1 ? request.from(1) : List.copyOf(own.keySet())) {
@@ -121,7 +121,7 @@ final class PubSubCommands {
         };
     }
 
-    static Plan pubsub(Request request) {
+    public static Plan pubsub(Request request) {
         return switch (request.word(1)) {
             case "CHANNELS", "SHARDCHANNELS" -> channels(request);
             case "NUMSUB" -> countSubscribers(request, false);
@@ -160,7 +160,7 @@ final class PubSubCommands {
      * literal prefix of the request's pattern is compared here. This runs on the thread that delivers broadcasts, where
      * a slow pattern would delay the messages of all nodes. The client's node applies the full pattern.
      */
-    static RedisReply respond(Call call) {
+    public static RedisReply respond(Call call) {
         var kind =
                 switch (call.word(1)) {
                     case "CHANNELS" -> Kind.CHANNEL;
@@ -178,7 +178,7 @@ final class PubSubCommands {
     }
 
     private static Plan countSubscribers(Request request, boolean sharded) {
-        var query = Broadcast.newBuilder().setTable(request.client.table);
+        var query = Broadcast.newBuilder().setTable(request.client.table());
         request.from(2).forEach(Publications::channel);
         boolean isPerNode = RedisQueries.isPerNode(request);
         request.services.node().broadcaster().requireCapacity();

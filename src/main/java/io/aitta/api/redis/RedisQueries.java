@@ -20,15 +20,15 @@ import java.util.function.Function;
  * one Redis server expects such a command to cover all its connections, whichever nodes they have reached.
  * Thread-safe.
  */
-final class RedisQueries {
+public final class RedisQueries {
     private RedisQueries() {}
 
     /** The arguments of a query, as the node that runs it sees them. */
-    static final class Call extends Arguments {
-        final Services services;
+    public static final class Call extends Arguments {
+        public final Services services;
 
         /** The client that has sent the command; null if it is connected to another node. */
-        final Client localCaller;
+        public final Client localCaller;
 
         private final Subscriber caller;
 
@@ -39,13 +39,13 @@ final class RedisQueries {
             this.caller = query.getCaller();
         }
 
-        boolean callerMayRead(String table) {
+        public boolean callerMayRead(String table) {
             return caller.getReadsAllTables() || caller.getTablesList().contains(table);
         }
     }
 
     /** Whether all nodes understand queries, which they may not during an upgrade. */
-    static boolean areEnabled(Services services) {
+    public static boolean areEnabled(Services services) {
         return Feature.REDIS_QUERIES.isEnabledAt(
                 services.node().topology().current().getClusterVersion());
     }
@@ -54,7 +54,7 @@ final class RedisQueries {
      * Whether a command should describe only the node that receives it. This applies to a table that presents itself as
      * a Redis Cluster, because cluster clients ask every node and combine the replies themselves.
      */
-    static boolean isPerNode(Request request) {
+    public static boolean isPerNode(Request request) {
         return ReplicationView.of(request).isCluster();
     }
 
@@ -64,10 +64,10 @@ final class RedisQueries {
      *
      * @param merge builds the reply from the responses, of which the first is that of this node
      */
-    static Plan plan(Request request, Function<List<RedisReply>, Reply> merge) {
+    public static Plan plan(Request request, Function<List<RedisReply>, Reply> merge) {
         var query = query(request, request.from(1));
         boolean asksPeers = areEnabled(request.services) && !isPerNode(request);
-        var memory = request.client.collected;
+        var memory = request.client.collected();
         return new Plan.Async(() -> {
             memory.requireOpen();
             return run(request, query, asksPeers, memory).thenApply(merge);
@@ -75,7 +75,7 @@ final class RedisQueries {
     }
 
     /** @param arguments the arguments of the query, which follow the name of the request's command */
-    static RedisQuery query(Request request, List<ByteString> arguments) {
+    public static RedisQuery query(Request request, List<ByteString> arguments) {
         return RedisQuery.newBuilder()
                 .setOrigin(request.services.node().self().value())
                 .addArguments(ByteString.copyFromUtf8(request.command.name()))
@@ -90,7 +90,7 @@ final class RedisQueries {
      * @param memory is charged for each response as it arrives, because a transaction may have thousands of queries
      * @return the responses, beginning with that of this node; fails if one of them is an error
      */
-    static CompletableFuture<List<RedisReply>> run(
+    public static CompletableFuture<List<RedisReply>> run(
             Request request, RedisQuery query, boolean asksPeers, Reservation memory) {
         var broadcaster = request.services.node().broadcaster();
         if (asksPeers) {

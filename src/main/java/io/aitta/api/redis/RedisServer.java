@@ -102,11 +102,11 @@ public final class RedisServer {
             Metrics metrics,
             Duration deadline,
             Duration authenticationTimeout) {
-        Broadcaster broadcaster() {
+        public Broadcaster broadcaster() {
             return pubSub.broadcaster();
         }
 
-        TopologySource topology() {
+        public TopologySource topology() {
             return routing.topology();
         }
     }

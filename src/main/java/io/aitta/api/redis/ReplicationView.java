@@ -17,7 +17,7 @@ import java.util.Map;
  *     standalone
  * @param isCluster whether the table presents itself as a Redis Cluster
  */
-record ReplicationView(Member master, List<Member> replicas, boolean allAreMasters, boolean isCluster) {
+public record ReplicationView(Member master, List<Member> replicas, boolean allAreMasters, boolean isCluster) {
     /**
      * The constant that is reported as every replication offset. It is not 0, because the Lettuce client does not read
      * from a replica with offset 0.
@@ -44,8 +44,8 @@ record ReplicationView(Member master, List<Member> replicas, boolean allAreMaste
                         isCluster);
     }
 
-    static ReplicationView of(Request request) {
-        return of(request, request.services.routing().now(), request.client.table);
+    public static ReplicationView of(Request request) {
+        return of(request, request.services.routing().now(), request.client.table());
     }
 
     /**
@@ -70,17 +70,17 @@ record ReplicationView(Member master, List<Member> replicas, boolean allAreMaste
         return new ReplicationView(master, listed, allAreMasters, isCluster);
     }
 
-    boolean isReplica(Request request) {
+    public boolean isReplica(Request request) {
         return !allAreMasters
                 && master != null
                 && !master.id().equals(request.services.node().self().value());
     }
 
-    String mode() {
+    public String mode() {
         return isCluster ? "cluster" : "standalone";
     }
 
-    static Plan role(Request request) {
+    public static Plan role(Request request) {
         var view = of(request);
         if (view.isReplica(request)) {
             return Reply.of(List.of("slave", view.master.host(), view.master.port(), "connected", OFFSET));
@@ -92,7 +92,7 @@ record ReplicationView(Member master, List<Member> replicas, boolean allAreMaste
     }
 
     /** The Replication section of INFO. */
-    Map<String, Object> info(Request request) {
+    public Map<String, Object> info(Request request) {
         var lines = new LinkedHashMap<String, Object>();
         if (isReplica(request)) {
             lines.put("role", "slave");

@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 
 /** A reply to a command. It is written after the replies to all earlier commands. */
 @FunctionalInterface
-non-sealed interface Reply extends Plan {
+public non-sealed interface Reply extends Plan {
     Reply OK = status("OK");
     Reply QUEUED = status("QUEUED");
     Reply NIL = ReplyWriter::nil;

@@ -11,7 +11,7 @@ import java.util.function.Consumer;
 /**
  * Encodes replies in RESP2 or RESP3. In RESP2, types that exist only in RESP3 are mapped to their closest equivalents.
  */
-final class ReplyWriter {
+public final class ReplyWriter {
     private static final byte[] NULL = ascii("_\r\n");
     private static final byte[] NULL_BULK = ascii("$-1\r\n");
     private static final byte[] NULL_ARRAY = ascii("*-1\r\n");
@@ -47,27 +47,27 @@ final class ReplyWriter {
      * @param memory accounts for the buffer. Once its account is closed, writing may throw an {@code ApiException}
      * @param errors gets the text of each error that is written
      */
-    ReplyWriter(Reservation memory, Consumer<String> errors) {
+    public ReplyWriter(Reservation memory, Consumer<String> errors) {
         this.errors = errors;
         this.memory = memory;
     }
 
     /** @param version the protocol version of the next replies: 2 or 3 */
-    void setProtocol(int version) {
+    public void setProtocol(int version) {
         protocol = version;
     }
 
     /** Whether the protocol has push messages (RESP3), which a client can tell from replies. */
-    boolean hasPushes() {
+    public boolean hasPushes() {
         return protocol >= 3;
     }
 
-    int size() {
+    public int size() {
         return piecesBytes - takenOfFirst + end - start;
     }
 
     /** Removes and returns the first bytes that were written, at most {@code maxBytes}. */
-    byte[] take(int maxBytes) {
+    public byte[] take(int maxBytes) {
         var first = pieces.peek();
         if (first != null) {
             int from = takenOfFirst;
@@ -93,7 +93,7 @@ final class ReplyWriter {
         return taken;
     }
 
-    void value(RedisReply value) {
+    public void value(RedisReply value) {
         switch (value.getKind()) {
             case NIL -> nil();
             case NIL_ARRAY -> nilArray();
@@ -115,7 +115,7 @@ final class ReplyWriter {
     }
 
     /** Starts a reply that has elements. Write those next. */
-    void aggregate(RedisReply.Kind kind, int elements) {
+    public void aggregate(RedisReply.Kind kind, int elements) {
         switch (kind) {
             case MAP -> map(elements / 2);
             case SET -> count(protocol < 3 ? '*' : '~', elements);
@@ -126,7 +126,7 @@ final class ReplyWriter {
     }
 
     /** Writes the elements of an aggregate, or of one part of it. */
-    void elements(RedisReply value) {
+    public void elements(RedisReply value) {
         boolean nestsPairs = value.getKind() == (protocol < 3 ? RedisReply.Kind.NESTED_MAP : RedisReply.Kind.PAIRS);
         for (int i = 0; i < value.getElementsCount(); i++) {
             if (nestsPairs && i % 2 == 0) {
@@ -153,21 +153,21 @@ final class ReplyWriter {
     }
 
     /** A status, such as OK. */
-    void status(String text) {
+    public void status(String text) {
         line('+', text);
     }
 
     /** @param text starts with the error's code, such as ERR; line breaks are replaced by spaces */
-    void error(String text) {
+    public void error(String text) {
         errors.accept(text);
         line('-', text.replace('\r', ' ').replace('\n', ' '));
     }
 
-    void integer(long number) {
+    public void integer(long number) {
         count(':', number);
     }
 
-    void bulk(ByteString bytes) {
+    public void bulk(ByteString bytes) {
         text('$', bytes);
     }
 
@@ -198,12 +198,12 @@ final class ReplyWriter {
         memory.requireOpen();
     }
 
-    void bulk(String text) {
+    public void bulk(String text) {
         bulk(ByteString.copyFromUtf8(text));
     }
 
     /** Writes human-readable text: a verbatim string in RESP3, and a bulk string in RESP2. */
-    void verbatim(String text) {
+    public void verbatim(String text) {
         if (protocol < 3) {
             bulk(text);
         } else {
@@ -212,27 +212,27 @@ final class ReplyWriter {
     }
 
     /** Writes a null value. */
-    void nil() {
+    public void nil() {
         raw(protocol < 3 ? NULL_BULK : NULL);
     }
 
     /** Writes a null array. */
-    void nilArray() {
+    public void nilArray() {
         raw(protocol < 3 ? NULL_ARRAY : NULL);
     }
 
     /** Starts an array. Write its elements next. */
-    void array(int elements) {
+    public void array(int elements) {
         count('*', elements);
     }
 
     /** Starts an out-of-band message. Write its elements next. */
-    void push(int elements) {
+    public void push(int elements) {
         count(protocol < 3 ? '*' : '>', elements);
     }
 
     /** Starts a map. Write its keys and values next. */
-    void map(int pairs) {
+    public void map(int pairs) {
         if (protocol < 3) {
             count('*', 2L * pairs);
         } else {

@@ -14,13 +14,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /** A command as received from a client. Methods throw {@link RedisException}. */
-final class Request extends Arguments {
+public final class Request extends Arguments {
 
-    final Command command;
-    final Client client;
-    final Services services;
+    public final Command command;
+    public final Client client;
+    public final Services services;
     /** The approximate size of the request in memory. */
-    final int byteCount;
+    public final int byteCount;
 
     /**
      * For a script command, the lookup or storing of its script, which must complete before the command starts and
@@ -50,7 +50,7 @@ final class Request extends Arguments {
     /** The routes of the request's table; null until {@link #table()} is first called. */
     private TableRoutes table;
 
-    Request(Command command, Client client, Services services, List<byte[]> arguments) {
+    public Request(Command command, Client client, Services services, List<byte[]> arguments) {
         super(command.name(), Lists.transform(arguments, UnsafeByteOperations::unsafeWrap));
         this.command = command;
         this.client = client;
@@ -63,14 +63,26 @@ final class Request extends Arguments {
         this.byteCount = count;
     }
 
+    public boolean isQueued() {
+        return isQueued;
+    }
+
+    public List<Runnable> afterReply() {
+        return afterReply;
+    }
+
+    public void setAfterReply(List<Runnable> afterReply) {
+        this.afterReply = afterReply;
+    }
+
     /** The same request for another table, or with newer routes. */
-    Request in(TableRoutes other) {
+    public Request in(TableRoutes other) {
         var copy = with(arguments);
         copy.table = other;
         return copy;
     }
 
-    Request with(List<byte[]> otherArguments) {
+    public Request with(List<byte[]> otherArguments) {
         var copy = new Request(command, client, services, otherArguments);
         copy.table = table;
         return copy;
@@ -80,7 +92,7 @@ final class Request extends Arguments {
         return prepared != null && !prepared.isDone();
     }
 
-    byte[] raw(int position) {
+    public byte[] raw(int position) {
         return arguments.get(position);
     }
 
@@ -88,14 +100,14 @@ final class Request extends Arguments {
      * The table that was selected when the command was planned. Later steps of the command use the same table: the
      * client may have selected another since then, but the permission was checked only for this one.
      */
-    TableRoutes table() {
+    public TableRoutes table() {
         if (table == null) {
             table = routes().table(client.table);
         }
         return table;
     }
 
-    RoutingTable routes() {
+    public RoutingTable routes() {
         return client.routes == null ? services.routing().now() : client.routes;
     }
 
@@ -108,7 +120,7 @@ final class Request extends Arguments {
     }
 
     /** Checks the size of a reply that is collected from several partitions. */
-    void requireReplyFits(long bytes) {
+    public void requireReplyFits(long bytes) {
         int limit = services.limits().requestBytes();
         if (bytes > limit) {
             throw RedisException.replyTooLarge(limit);

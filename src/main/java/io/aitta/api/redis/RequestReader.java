@@ -9,14 +9,14 @@ import java.util.Optional;
  * Splits the bytes from a client into requests. These are arrays of bulk strings, or plain lines ("inline commands").
  * Incomplete requests are kept until the rest arrives. Error texts are those of Redis. Not thread-safe.
  */
-final class RequestReader {
+public final class RequestReader {
     private static final int MAX_LINE_BYTES = 64 << 10;
     /** The limits before authentication. Until then, a request only needs to hold a name and a password. */
     private static final int MAX_UNAUTHENTICATED_ARGUMENTS = 10;
 
     private static final int MAX_UNAUTHENTICATED_BYTES = 16 << 10;
     /** The approximate memory that an argument needs in addition to its bytes. */
-    static final int ARGUMENT_OVERHEAD = 16;
+    public static final int ARGUMENT_OVERHEAD = 16;
 
     private static final int FIRST_BUFFER_BYTES = 1024;
     /** A larger buffer is released when it is empty, because most connections are idle most of the time. */
@@ -42,18 +42,18 @@ final class RequestReader {
      * @param maxArguments maximum number of arguments of one request
      * @param maxBytes maximum size of one request
      */
-    RequestReader(int maxArguments, int maxBytes) {
+    public RequestReader(int maxArguments, int maxBytes) {
         this.maxArguments = maxArguments;
         this.maxBytes = maxBytes;
     }
 
     /** Sets whether the client has authenticated. Until then, only small requests are read from it. */
-    void setAuthenticated(boolean authenticated) {
+    public void setAuthenticated(boolean authenticated) {
         isAuthenticated = authenticated;
     }
 
     /** Adds bytes that were received. */
-    void add(byte[] bytes) {
+    public void add(byte[] bytes) {
         if (end + bytes.length > buffer.length) {
             int kept = end - start;
             byte[] larger = kept + bytes.length > buffer.length
@@ -76,7 +76,7 @@ final class RequestReader {
     }
 
     /** The approximate heap size of the buffer and the incomplete request. */
-    long heldBytes() {
+    public long heldBytes() {
         return buffer.length + (missing > 0 ? argumentsBytes : 0);
     }
 
@@ -90,7 +90,7 @@ final class RequestReader {
      *
      * @return empty if more bytes are needed
      */
-    Optional<List<byte[]>> next() throws ProtocolException {
+    public Optional<List<byte[]>> next() throws ProtocolException {
         while (true) {
             if (missing > 0) {
                 return readArguments() ? Optional.of(take()) : Optional.empty();

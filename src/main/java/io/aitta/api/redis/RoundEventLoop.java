@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * <p>A thread is {@linkplain #inEventLoop in the event loop} only while it polls. So the tasks of {@link #execute} and
  * the channels' handlers must be short, and the tasks of {@link #executeInRound} must not touch a channel. Thread-safe.
  */
-final class RoundEventLoop extends AbstractScheduledEventExecutor implements IoEventLoop {
+public final class RoundEventLoop extends AbstractScheduledEventExecutor implements IoEventLoop {
     private static final Logger LOG = LoggerFactory.getLogger(RoundEventLoop.class);
     /** The longest wait for I/O, if no task is scheduled. */
     private static final long IDLE_NANOS = TimeUnit.HOURS.toNanos(1);
@@ -58,7 +58,7 @@ final class RoundEventLoop extends AbstractScheduledEventExecutor implements IoE
     }
 
     /** Runs a task that may be slow, outside of Netty. Tasks may overlap. After the shutdown, the task is dropped. */
-    void executeInRound(Runnable task) {
+    public void executeInRound(Runnable task) {
         try {
             rounds.execute(task);
         } catch (RejectedExecutionException shutDown) {

@@ -27,7 +27,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** Commands on all keys of a table. */
-final class ScanCommands {
+public final class ScanCommands {
     private static final int DEFAULT_PAGE = 10;
     private static final int MAX_ROWS = 8_192;
     private static final int PAGE_BYTES = 512 << 10;
@@ -41,7 +41,7 @@ final class ScanCommands {
     private ScanCommands() {}
 
     private static void collect(Request request, ByteString key, List<ByteString> found) {
-        request.client.collected.require(key.size() + KEY_OVERHEAD_BYTES);
+        request.client.collected().require(key.size() + KEY_OVERHEAD_BYTES);
         found.add(key);
     }
 
@@ -59,14 +59,14 @@ final class ScanCommands {
      */
     private static TableScan candidates(Request request, Glob pattern, Position from) {
         var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
-        return TableScan.ofKeys(reader(request, request.client.readLevel), span, from.bucket(), from.after());
+        return TableScan.ofKeys(reader(request, request.client.readLevel()), span, from.bucket(), from.after());
     }
 
     private static CompletionStage<List<Row>> read(Request request, TableScan scan, int rows) {
         return scan.read(rows, PAGE_BYTES, request.services.deadline());
     }
 
-    static Plan scan(Request request) {
+    public static Plan scan(Request request) {
         var options = ScanOptions.read(request, 2, false);
         long cursor = ScanOptions.cursor(request, 1);
         String scope = request.table().id(0).toString();
@@ -117,7 +117,7 @@ final class ScanCommands {
                 .whenComplete((done, failure) -> walk.releaseSnapshots());
     }
 
-    static Plan keys(Request request) {
+    public static Plan keys(Request request) {
         var pattern = new Glob(request.raw(1));
         var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
         var found = new ArrayList<ByteString>();
@@ -132,10 +132,10 @@ final class ScanCommands {
             request.requireReplyFits(bytes.get());
         };
         return new Plan.Async(
-                () -> visitAll(request, request.client.readLevel, span, visitor).thenApply(done -> Reply.bulks(found)));
+                () -> visitAll(request, request.client.readLevel(), span, visitor).thenApply(done -> Reply.bulks(found)));
     }
 
-    static Plan randomKey(Request request) {
+    public static Plan randomKey(Request request) {
         var sample = new KeySample(request);
         return new Plan.Async(() -> repeatWhile(() -> !sample.isComplete, sample::readPage)
                 .thenCompose(done -> sample.choose())
@@ -192,7 +192,7 @@ final class ScanCommands {
             boolean mayHaveMore = keys.size() >= RANDOM_ROWS && bucket == bucketOf(keys.get(keys.size() - 1));
             int clusterVersion = request.services.node().topology().current().getClusterVersion();
             return mayHaveMore && Feature.RANDOM_SEEK.isEnabledAt(clusterVersion)
-                    ? reader(request, request.client.readLevel)
+                    ? reader(request, request.client.readLevel())
                             .randomKey(bucket, deadlineNanos)
                             .thenApply(sought -> sought.orElse(chosen))
                     : CompletableFuture.completedFuture(chosen);

@@ -24,9 +24,9 @@ import java.util.stream.Stream;
  * ports as its fellow Sentinels, and the Redis port lists their Redis ports. So a client is never sent to a port that
  * its firewall may block. Thread-safe.
  */
-final class Sentinel {
+public final class Sentinel {
     /** The mode and the role that the Sentinel port reports. */
-    static final String MODE = "sentinel";
+    public static final String MODE = "sentinel";
 
     private static final String ALIAS = "mymaster";
 
@@ -80,13 +80,13 @@ final class Sentinel {
     }
 
     /** ROLE on the Sentinel port. */
-    static Plan role(Request request) {
+    public static Plan role(Request request) {
         var routing = request.services.routing().now();
         return Reply.lazy(() -> Reply.of(List.of(MODE, names(routing).toList())));
     }
 
     /** The Sentinel section of INFO, which only the Sentinel port has. */
-    static Map<String, Object> info(Request request) {
+    public static Map<String, Object> info(Request request) {
         var routing = request.services.routing().now();
         long sentinels = others(request, routing).count() + 1;
         var masters = new LinkedHashMap<String, Object>();
@@ -107,7 +107,7 @@ final class Sentinel {
         return lines;
     }
 
-    static Plan sentinel(Request request) {
+    public static Plan sentinel(Request request) {
         var routing = request.services.routing().now();
         return switch (request.word(1)) {
             case "MYID" -> Reply.bulk(ClusterView.nameOf(self(request)));

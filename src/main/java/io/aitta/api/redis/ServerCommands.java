@@ -20,16 +20,16 @@ import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 
 /** Commands about the server as a whole. */
-final class ServerCommands {
+public final class ServerCommands {
     /** The Redis version that Aitta reports. Clients use it to decide which commands to send. */
-    static final String REDIS_VERSION = "7.4.0";
+    public static final String REDIS_VERSION = "7.4.0";
 
     private static final String SLOW_THRESHOLD = "slowlog-log-slower-than";
     private static final String SLOW_CAPACITY = "slowlog-max-len";
 
     private ServerCommands() {}
 
-    static void requireSize(Request request, int size) {
+    public static void requireSize(Request request, int size) {
         if (request.size() != size) {
             throw request.wrongSubcommandArity();
         }
@@ -37,7 +37,7 @@ final class ServerCommands {
 
     // ---- COMMAND ----------------------------------------------------------------------------------------------------
 
-    static Plan command(Request request, CommandTable commands) {
+    public static Plan command(Request request, CommandTable commands) {
         if (request.size() == 1 || request.size() == 2 && request.word(1).equals("INFO")) {
             return Reply.lazy(() -> Reply.array(
                     commands.all().stream().map(ServerCommands::described).toList()));
@@ -108,7 +108,7 @@ final class ServerCommands {
         settings.put("maxmemory-policy", "noeviction");
         settings.put(
                 KeyspaceEvents.SETTING,
-                Databases.keyspaceEvents(request.services.routing().now(), request.client.table)
+                Databases.keyspaceEvents(request.services.routing().now(), request.client.table())
                         .toString());
         settings.put(
                 "proto-max-bulk-len", Integer.toString(request.services.limits().valueBytes()));
@@ -120,7 +120,7 @@ final class ServerCommands {
         return settings;
     }
 
-    static Plan config(Request request) {
+    public static Plan config(Request request) {
         switch (request.word(1)) {
             case "GET" -> {
                 if (request.size() < 3) {
@@ -207,7 +207,7 @@ final class ServerCommands {
 
     private static Plan setKeyspaceEvents(Request request, String flags) {
         var services = request.services;
-        String table = Databases.settingsTableOf(services.routing().now(), request.client.table);
+        String table = Databases.settingsTableOf(services.routing().now(), request.client.table());
         services.permissions().requireAdmin(request, table);
         if (flags.contains("n") || flags.contains("m")) {
             throw setFailed(
@@ -225,7 +225,7 @@ final class ServerCommands {
 
     // ---- INFO and others --------------------------------------------------------------------------------------------
 
-    static Plan info(Request request) {
+    public static Plan info(Request request) {
         var info = new ServerInfo(request);
         return new Plan.Async(() -> info.sections().thenApply(text -> to -> to.verbatim(text)));
     }
@@ -234,12 +234,12 @@ final class ServerCommands {
      * Returns the number of replicas, besides the primary, that are guaranteed to have the client's writes. Every
      * acknowledged write is on a majority, so only a client that asks for more has to wait.
      */
-    static Plan waitForReplicas(Request request) {
+    public static Plan waitForReplicas(Request request) {
         return waitForReplicas(request, 1, Reply::integer);
     }
 
     /** Every replica fsyncs a write before it acknowledges it, so this is WAIT with another form of reply. */
-    static Plan waitForFsync(Request request) {
+    public static Plan waitForFsync(Request request) {
         if (request.integer(1) != 0 && request.integer(1) != 1) {
             throw new RedisException("ERR value is out of range, value must between 0 and 1");
         } else if (request.integer(2) < 0) {
@@ -256,7 +256,7 @@ final class ServerCommands {
             throw new RedisException("ERR timeout is negative");
         }
         int voters = request.services.node().topology().current().getPartitionsList().stream()
-                .filter(partition -> partition.getTable().equals(request.client.table))
+                .filter(partition -> partition.getTable().equals(request.client.table()))
                 .mapToInt(partition -> (int) partition.getReplicasList().stream()
                         .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)
                         .count())
@@ -266,7 +266,7 @@ final class ServerCommands {
     }
 
     /** Every acknowledged write is on disk, so the last save is always now. */
-    static Plan lastSave(Request request) {
+    public static Plan lastSave(Request request) {
         return Reply.integer(request.services.node().partitions().nowMillis() / 1000);
     }
 }

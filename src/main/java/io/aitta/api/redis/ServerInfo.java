@@ -39,7 +39,7 @@ final class ServerInfo {
     }
 
     CompletionStage<String> sections() {
-        request.client.collected.require(HEAP_BYTES);
+        request.client.collected().require(HEAP_BYTES);
         var clients = request.services.clients();
         section("Server", server());
         section(
@@ -55,7 +55,7 @@ final class ServerInfo {
                                 .count(),
                         "tracking_clients",
                         clients.all().stream()
-                                .filter(client -> client.tracker != null)
+                                .filter(client -> client.tracker() != null)
                                 .count(),
                         "total_blocking_keys",
                         blockingKeys(waiter -> true),
@@ -82,7 +82,7 @@ final class ServerInfo {
     }
 
     private String finish() {
-        request.client.collected.require(Math.max(0, text.length() - HEAP_BYTES));
+        request.client.collected().require(Math.max(0, text.length() - HEAP_BYTES));
         return text.toString();
     }
 

@@ -10,7 +10,7 @@ import io.aitta.proto.v1.Admin;
 /**
  * The parts of the node and of its Redis port that commands use. Thread-safe.
  */
-record Services(
+public record Services(
         RedisServer.NodeServices node,
         Permissions permissions,
         Clients clients,
@@ -40,11 +40,11 @@ record Services(
                 statistics);
     }
 
-    LimitSettings limits() {
+    public LimitSettings limits() {
         return node.admission().limits();
     }
 
-    Routing routing() {
+    public Routing routing() {
         return node.routing();
     }
 
@@ -54,12 +54,12 @@ record Services(
     }
 
     /** The deadline of a command that starts now, on the {@link System#nanoTime} clock. */
-    long deadline() {
+    public long deadline() {
         return System.nanoTime() + node.deadline().toNanos();
     }
 
     /** The admin API for one call, whose deadline starts now. The caller must check the client's permissions. */
-    Admin admin() {
+    public Admin admin() {
         return node.admin().apply(Call.ofOtherPort(deadline()));
     }
 

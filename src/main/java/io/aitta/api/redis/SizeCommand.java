@@ -20,7 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * <p>The store keeps no count, because every SET would then have to read whether its key exists. So a table that is too
  * large to scan gets an error, unless the operator has chosen estimates. Thread-safe.
  */
-final class SizeCommand {
+public final class SizeCommand {
     /**
      * An upper bound on the speed of a scan. If a table cannot be counted within the deadline even at this speed,
      * DBSIZE fails without scanning.
@@ -42,11 +42,11 @@ final class SizeCommand {
     private final Map<PartitionId, CompletableFuture<Long>> nextScans = new HashMap<>();
 
     /** @param estimates whether to reply with the estimate of a large table, instead of scanning it */
-    SizeCommand(boolean estimates) {
+    public SizeCommand(boolean estimates) {
         this.estimates = estimates;
     }
 
-    static Plan dbsize(Request request) {
+    public static Plan dbsize(Request request) {
         return request.services.size().plan(request);
     }
 

@@ -13,7 +13,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** SLOWLOG, a view of the node's {@link SlowLog}. Like MONITOR, it shows commands to the administrators of their tables. */
-final class SlowLogCommands {
+public final class SlowLogCommands {
     private static final int DEFAULT_COUNT = 10;
 
     /** The heap size of an entry in a reply, without its arguments. */
@@ -27,7 +27,7 @@ final class SlowLogCommands {
 
     private SlowLogCommands() {}
 
-    static SlowLog.Command describe(Request request, String table) {
+    public static SlowLog.Command describe(Request request, String table) {
         int shown = request.size() > MAX_ARGUMENTS ? MAX_ARGUMENTS - 1 : request.size();
         var arguments = new ArrayList<ByteString>();
         for (int i = 0; i < shown; i++) {
@@ -38,7 +38,7 @@ final class SlowLogCommands {
         if (shown < request.size()) {
             arguments.add(omitted(request.size() - shown, "arguments"));
         }
-        String name = request.client.name;
+        String name = request.client.name();
         return new SlowLog.Command(
                 table,
                 arguments,
@@ -50,7 +50,7 @@ final class SlowLogCommands {
         return count == 0 ? ByteString.EMPTY : ByteString.copyFromUtf8("... (" + count + " more " + unit + ")");
     }
 
-    static Plan slowLog(Request request) {
+    public static Plan slowLog(Request request) {
         var log = request.services.node().metrics().slowLog();
         return switch (request.word(1)) {
             case "GET" -> {
@@ -84,7 +84,7 @@ final class SlowLogCommands {
     }
 
     private static Predicate<String> tables(Request request) {
-        request.services.permissions().requireAdmin(request, request.client.table);
+        request.services.permissions().requireAdmin(request, request.client.table());
         return table -> request.client.may(Role.ADMIN, table);
     }
 
@@ -102,7 +102,7 @@ final class SlowLogCommands {
 
     private static Reply reply(Request request, SlowLog.Entry entry) {
         var command = entry.command();
-        request.client.collected.require(
+        request.client.collected().require(
                 ENTRY_BYTES + 2L * MAX_ARGUMENT_BYTES * command.arguments().size());
         return Reply.of(List.of(
                 entry.id(),
@@ -117,7 +117,7 @@ final class SlowLogCommands {
      * The LATENCY command. It replies as Redis does by default, with the latency monitor turned off. It is supported
      * because metrics exporters send it on every scrape.
      */
-    static Plan latency(Request request) {
+    public static Plan latency(Request request) {
         return switch (request.word(1)) {
             case "LATEST", "HISTORY" -> {
                 ServerCommands.requireSize(request, request.word(1).equals("LATEST") ? 2 : 3);

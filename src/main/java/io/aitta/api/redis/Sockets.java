@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * The listening sockets of the Redis and Sentinel ports, and the event loops of their connections. The first loop also
  * accepts all connections, and assigns them to the loops in turn. Thread-safe.
  */
-final class Sockets {
+public final class Sockets {
     private static final Logger LOG = LoggerFactory.getLogger(Sockets.class);
     private static final int BACKLOG = 512;
     /** The idle time before the first keep-alive probe, as in Redis. After it, probes are sent every 100 s. */
@@ -60,7 +60,7 @@ final class Sockets {
      * Starts as many event loops as the actor system's default dispatcher has threads. The loops stop at
      * {@link #close}, or else when the actor system terminates.
      */
-    Sockets(ActorSystem<?> system) {
+    public Sockets(ActorSystem<?> system) {
         var classic = (ExtendedActorSystem) system.classicSystem();
         // Use the actor system's thread factory, whose threads report fatal errors to the actor system.
         var threads = ((MonitorableThreadFactory) classic.threadFactory()).withName(system.name() + "-redis");
@@ -78,7 +78,7 @@ final class Sockets {
      *     overlap, even for different ports, and must not block
      * @return the bound address
      */
-    CompletableFuture<InetSocketAddress> listen(
+    public CompletableFuture<InetSocketAddress> listen(
             String host, int port, BiConsumer<SocketChannel, RoundEventLoop> acceptor) {
         var address = new InetSocketAddress(host, port);
         var listener = new NioServerSocketChannel();
@@ -91,12 +91,12 @@ final class Sockets {
     }
 
     /** Closes all ports. No connection is accepted after the result has completed. */
-    CompletableFuture<Void> stopListening() {
+    public CompletableFuture<Void> stopListening() {
         return allOf(listeners.stream().filter(Channel::isOpen).map(Channel::close));
     }
 
     /** Closes all ports and connections, and stops the loops. Idempotent. */
-    CompletableFuture<Void> close() {
+    public CompletableFuture<Void> close() {
         return allOf(loops.stream().map(RoundEventLoop::shutdownGracefully))
                 .completeOnTimeout(null, STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }

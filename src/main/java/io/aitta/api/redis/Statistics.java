@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
  * The counters of INFO, for this node's Redis port. They are not derived from the request metrics, which cannot be
  * reset, and which forget the requests of a dropped table. Thread-safe.
  */
-final class Statistics {
+public final class Statistics {
     /**
      * What counts as an error code in INFO errorstats. A script can return any text as an error, and arbitrary text
      * must neither fill the memory nor be shown to the clients of other tables.
@@ -112,14 +112,14 @@ final class Statistics {
                 .increment();
     }
 
-    void reset() {
+    public void reset() {
         Arrays.stream(totals).forEach(LongAdder::reset);
         commands.clear();
         errors.clear();
         expiredAtReset = replicas.expiredKeys();
     }
 
-    Map<String, Object> totals() {
+    public Map<String, Object> totals() {
         var lines = new LinkedHashMap<String, Object>();
         for (var total : Total.values()) {
             lines.put(total.name().toLowerCase(Locale.ROOT), totals[total.ordinal()].sum());
@@ -129,13 +129,13 @@ final class Statistics {
         return lines;
     }
 
-    Map<String, Object> commands() {
+    public Map<String, Object> commands() {
         var lines = new TreeMap<String, Object>();
         commands.forEach((name, calls) -> lines.put("cmdstat_" + name, calls));
         return lines;
     }
 
-    Map<String, Object> errors() {
+    public Map<String, Object> errors() {
         var lines = new TreeMap<String, Object>();
         errors.forEach((code, count) -> lines.put("errorstat_" + code, "count=" + count.sum()));
         return lines;

@@ -23,7 +23,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** The part of a command in one partition. It completes with either an outcome or an error. */
-final class Step {
+public final class Step {
 
     private static final int SMALL_OUTCOME_BYTES = 256;
 
@@ -35,7 +35,7 @@ final class Step {
                             "ERR the command has run, but its reply was dropped for lack of memory")))
             .build();
 
-    record Position(PartitionId partition, long index) {}
+    public record Position(PartitionId partition, long index) {}
 
     /** The routes by which the step was planned. */
     final TableRoutes table;
@@ -65,12 +65,16 @@ final class Step {
      */
     List<Position> written = List.of();
 
-    Step(TableRoutes table, int slot, RedisRequest request, GetOperation read) {
+    public Step(TableRoutes table, int slot, RedisRequest request, GetOperation read) {
         this.table = table;
         this.slot = slot;
         this.partition = table.idOfSlot(slot);
         this.request = request;
         this.read = read;
+    }
+
+    public List<Position> written() {
+        return written;
     }
 
     /**
@@ -191,7 +195,7 @@ final class Step {
         return requireNoError(outcome.getRedis());
     }
 
-    static RedisReply requireNoError(RedisReply reply) {
+    public static RedisReply requireNoError(RedisReply reply) {
         if (isError(reply)) {
             throw new RedisException(
                     ErrorReason.valueOf(reply.getReason()), reply.getText().toStringUtf8());

@@ -22,7 +22,7 @@ import java.util.stream.Collectors;
  * Sends steps to their partitions, and stores in each its outcome or error. Redis clients do not retry after a transient
  * error, so reads are retried here until the deadline, and writes by their lanes. The futures never fail. Thread-safe.
  */
-record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
+public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     private static final Set<ErrorReason> RETRYABLE = Set.of(
             ErrorReason.NO_QUORUM,
             ErrorReason.NO_PRIMARY,
@@ -45,7 +45,7 @@ record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     }
 
     /** Runs all these reads, which may be for different partitions. */
-    CompletableFuture<Void> readAll(List<Step> steps, ReadLevel level, long deadlineNanos) {
+    public CompletableFuture<Void> readAll(List<Step> steps, ReadLevel level, long deadlineNanos) {
         return CompletableFuture.allOf(
                 steps.stream().collect(Collectors.groupingBy(step -> step.partition)).values().stream()
                         .map(group -> read(group, level, deadlineNanos, false, 0))

@@ -6,12 +6,12 @@ import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Subscriber;
 
 /** One client's subscription to a channel or a pattern. */
-final class Subscription {
+public final class Subscription {
     private static final int OVERHEAD_BYTES = 640;
     /** The heap size of a compiled pattern, for each of its bytes. */
     private static final int PATTERN_BYTES = 80;
 
-    enum Kind {
+    public enum Kind {
         CHANNEL(""),
         PATTERN("p"),
         SHARD("s");
@@ -19,7 +19,7 @@ final class Subscription {
         /**
          * The prefix of this kind's command and message names, such as "p" in {@code psubscribe} and {@code pmessage}.
          */
-        final String prefix;
+        public final String prefix;
 
         Kind(String prefix) {
             this.prefix = prefix;

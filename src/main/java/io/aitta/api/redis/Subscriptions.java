@@ -27,20 +27,20 @@ import java.util.stream.Stream;
  *
  * <p>Thread-safe, but only a client's own connection may change its subscriptions.
  */
-final class Subscriptions {
+public final class Subscriptions {
     /** The table name to pass for a message that every client may receive. No real table has this name. */
-    static final String NO_TABLE = "";
+    public static final String NO_TABLE = "";
 
     private final Map<Kind, Map<ByteString, Set<Subscription>>> byName = new EnumMap<>(Kind.class);
     private final AtomicInteger toKeyspace = new AtomicInteger();
     /** The cluster-wide subscriber counts; empty on the Sentinel port, whose subscribers PUBLISH must not count. */
     private final Optional<SubscriberCounts> counts;
 
-    Subscriptions(SubscriberCounts counts) {
+    public Subscriptions(SubscriberCounts counts) {
         this(Optional.of(counts));
     }
 
-    static Subscriptions ofSentinelPort() {
+    public static Subscriptions ofSentinelPort() {
         return new Subscriptions(Optional.empty());
     }
 
@@ -57,7 +57,7 @@ final class Subscriptions {
             return;
         }
         var subscription = new Subscription(client, kind, name, reader);
-        client.subscriptionMemory.require(subscription.heapBytes());
+        client.subscriptionMemory().require(subscription.heapBytes());
         client.subscriptions(kind).put(name, subscription);
         counts.ifPresent(all -> all.change(subscription.counted, 1));
         toKeyspace.addAndGet(subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX) ? 1 : 0);
@@ -71,7 +71,7 @@ final class Subscriptions {
     void remove(Subscription subscription) {
         subscription.client.subscriptions(subscription.kind).remove(subscription.name);
         counts.ifPresent(all -> all.change(subscription.counted, -1));
-        subscription.client.subscriptionMemory.add(-subscription.heapBytes());
+        subscription.client.subscriptionMemory().add(-subscription.heapBytes());
         toKeyspace.addAndGet(subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX) ? -1 : 0);
         byName.get(subscription.kind).computeIfPresent(subscription.name, (name, all) -> {
             all.remove(subscription);
@@ -80,7 +80,7 @@ final class Subscriptions {
     }
 
     /** Removes all subscriptions of a client, and drops their messages that are not written yet. */
-    void removeAll(Client client) {
+    public void removeAll(Client client) {
         for (var kind : Kind.values()) {
             for (var subscription : List.copyOf(client.subscriptions(kind).values())) {
                 remove(subscription);
@@ -120,12 +120,12 @@ final class Subscriptions {
     }
 
     /** Delivers a message to this node's subscribers, and returns the number of subscriptions that got it. */
-    int deliver(String table, Publication message) {
+    public int deliver(String table, Publication message) {
         return deliver(table, message, client -> true);
     }
 
     /** Delivers a message only to those subscribers that are in {@code audience}, and returns their number. */
-    int deliver(String table, Publication message, Predicate<Client> audience) {
+    public int deliver(String table, Publication message, Predicate<Client> audience) {
         var receivers = toChannel(table, message);
         if (!message.getSharded()) {
             byte[] channel = message.getChannel().toByteArray();
@@ -158,7 +158,7 @@ final class Subscriptions {
     }
 
     /** The channel or shard channel subscriptions that would get a message. Pattern subscriptions are left out. */
-    List<Subscription> toChannel(String table, Publication message) {
+    public List<Subscription> toChannel(String table, Publication message) {
         var channels = byName.get(message.getSharded() ? Kind.SHARD : Kind.CHANNEL);
         return readers(table, channels.getOrDefault(message.getChannel(), Set.of()));
     }
@@ -172,11 +172,11 @@ final class Subscriptions {
     /** The channels or patterns that have at least one subscriber whose selected table the viewer may read. */
     Stream<ByteString> names(Kind kind, Predicate<String> viewerMayRead) {
         return byName.get(kind).entrySet().stream()
-                .filter(named -> named.getValue().stream().anyMatch(other -> viewerMayRead.test(other.client.table)))
+                .filter(named -> named.getValue().stream().anyMatch(other -> viewerMayRead.test(other.client.table())))
                 .map(Map.Entry::getKey);
     }
 
-    int count(Kind kind) {
+    public int count(Kind kind) {
         return byName.get(kind).size();
     }
 }

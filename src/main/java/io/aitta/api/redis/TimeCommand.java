@@ -16,14 +16,14 @@ import java.util.Optional;
  * it with expiry times and stream ids. The nodes' clocks may differ by seconds, so TIME runs as an operation in the log
  * of the selected table's first partition, just as a script that calls TIME would. Thread-safe.
  */
-final class TimeCommand {
+public final class TimeCommand {
     /** This node's clock, for connections that cannot use a table's: see {@link #tableOf}. Guarded by {@code this}. */
     private final LogClock nodeClock = new LogClock(0);
 
-    Plan plan(Request request) {
+    public Plan plan(Request request) {
         // A transaction replaces this plan if it runs in a partition.
         var ofTable =
-                request.isQueued ? Optional.<Plan>empty() : tableOf(request).<Plan>map(table -> in(table, request));
+                request.isQueued() ? Optional.<Plan>empty() : tableOf(request).<Plan>map(table -> in(table, request));
         return ofTable.orElseGet(() -> Reply.value(Replies.time(nodeMicros(request))));
     }
 
@@ -38,22 +38,22 @@ final class TimeCommand {
      * if the client reads from replicas (READONLY), if its table does not exist or it may not read it, or if the
      * cluster version does not allow this yet.
      */
-    static Optional<TableRoutes> tableOf(Request request) {
+    public static Optional<TableRoutes> tableOf(Request request) {
         var client = request.client;
-        if (client.readLevel != ReadLevel.STRONG
-                || !request.routes().hasTable(client.table)
-                || !client.caller.has(Role.READ_ONLY, client.table)) {
+        if (client.readLevel() != ReadLevel.STRONG
+                || !request.routes().hasTable(client.table())
+                || !client.caller().has(Role.READ_ONLY, client.table())) {
             return Optional.empty();
         }
-        var table = request.routes().table(client.table);
+        var table = request.routes().table(client.table());
         if (!isEnabledIn(table, request)) {
             return Optional.empty();
         }
-        request.services.permissions().takeQuota(client.table, 1, request.byteCount);
+        request.services.permissions().takeQuota(client.table(), 1, request.byteCount);
         return Optional.of(table);
     }
 
-    static boolean isEnabledIn(TableRoutes table, Request request) {
+    public static boolean isEnabledIn(TableRoutes table, Request request) {
         return Feature.TIME_OF_PARTITION.isEnabledAt(
                 table.redisSettings(request.services.limits()).getClusterVersion());
     }
@@ -62,7 +62,7 @@ final class TimeCommand {
      * Plans TIME as a step in a table. The step is a write, because only a committed log entry keeps the next primary
      * from returning the same time again.
      */
-    static Plan.Keyed in(TableRoutes table, Request request) {
+    public static Plan.Keyed in(TableRoutes table, Request request) {
         var time = RedisRequest.newBuilder()
                 .addCommands(DataCommands.named("time").with(List.of()))
                 .setTable(table.redisSettings(request.services.limits()))

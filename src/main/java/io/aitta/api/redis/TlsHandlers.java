@@ -14,7 +14,7 @@ import java.util.concurrent.Executor;
  * in two ways: it keeps reading while a handshake step runs on another thread, and it responds to any number of key
  * updates from a client that reads none of the responses. Confined to the event loop.
  */
-final class TlsHandlers extends ChannelOutboundHandlerAdapter {
+public final class TlsHandlers extends ChannelOutboundHandlerAdapter {
     /**
      * The number of unsent TLS records at which the connection is closed. It is far more than a handshake or one write
      * of the {@link Connection} produces.
@@ -36,7 +36,7 @@ final class TlsHandlers extends ChannelOutboundHandlerAdapter {
      *
      * @param handshakeThreads for the cryptography of handshakes, which is too slow for the event loop
      */
-    static void addTo(Channel channel, Tls tls, Executor handshakeThreads, Duration handshakeTimeout) {
+    public static void addTo(Channel channel, Tls tls, Executor handshakeThreads, Duration handshakeTimeout) {
         var limits = new TlsHandlers(channel, handshakeThreads);
         var encryption = new SslHandler(tls.serverEngine(), limits::runHandshakeStep);
         encryption.setHandshakeTimeoutMillis(handshakeTimeout.toMillis());

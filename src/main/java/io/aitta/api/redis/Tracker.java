@@ -15,11 +15,11 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /** One connection's state from CLIENT TRACKING ON until OFF. Guarded by {@link Tracking}, unless stated otherwise. */
-final class Tracker {
+public final class Tracker {
     private static final int PREFIX_OVERHEAD_BYTES = 128;
 
     /** Which keys are tracked. */
-    enum Mode {
+    public enum Mode {
         /** The keys of all reads. */
         DEFAULT,
         /** Only the keys of a read that follows CLIENT CACHING YES. */
@@ -31,7 +31,7 @@ final class Tracker {
     }
 
     final Client client;
-    final Mode mode;
+    public final Mode mode;
     final Reservation memory;
     /** The keys that the client may have cached. Empty in BCAST mode. */
     final Set<ByteString> keys = new HashSet<>();
@@ -62,10 +62,14 @@ final class Tracker {
     Tracker(Client client, Mode mode) {
         this.client = client;
         this.mode = mode;
-        memory = client.trackingMemory;
+        memory = client.trackingMemory();
     }
 
-    boolean tracksNextRead() {
+    public void setHasCachingChoice(boolean hasCachingChoice) {
+        this.hasCachingChoice = hasCachingChoice;
+    }
+
+    public boolean tracksNextRead() {
         return mode == Mode.OPTIN ? hasCachingChoice : !hasCachingChoice;
     }
 
@@ -74,7 +78,7 @@ final class Tracker {
      * mode it includes the tables that were selected earlier, and a numbered database stands for all of them.
      */
     List<TableRoutes> wantedTables(RoutingTable routing) {
-        String selected = client.table;
+        String selected = client.table();
         if (mode == Mode.BCAST) {
             tableNames.addAll(Databases.TABLES.contains(selected) ? Databases.TABLES : List.of(selected));
         }
@@ -166,11 +170,11 @@ final class Tracker {
     }
 
     private boolean canSend() {
-        if (!isClosed && receiver.isGone && !isRedirectBroken) {
+        if (!isClosed && receiver.isGone() && !isRedirectBroken) {
             isRedirectBroken = true;
             client.outbox.push(Invalidations.redirectBroken(receiver.id), 0);
         }
-        return !isClosed && !receiver.isGone;
+        return !isClosed && !receiver.isGone();
     }
 
     void close() {

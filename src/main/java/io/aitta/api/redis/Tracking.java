@@ -29,14 +29,14 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>As in Redis, a key is tracked by its name, whatever the table. Thread-safe: one lock also guards the trackers.
  */
-final class Tracking {
+public final class Tracking {
     /**
      * How far a table's feed may lag before all caches of the table are invalidated. It is longer than an election, so
      * that a failover need not empty the caches.
      */
     static final Duration MAX_LAG = Duration.ofSeconds(2);
     /** How often {@link #refresh} must be called. */
-    static final Duration REFRESH_INTERVAL = Duration.ofMillis(200);
+    public static final Duration REFRESH_INTERVAL = Duration.ofMillis(200);
 
     /** The heap size of a key's entries in {@link #readers} and {@link Tracker#keys}. */
     private static final int KEY_OVERHEAD_BYTES = 320;
@@ -53,7 +53,7 @@ final class Tracking {
 
     private long bytes;
 
-    Tracking(RedisServer.NodeServices node, Tasks tasks) {
+    public Tracking(RedisServer.NodeServices node, Tasks tasks) {
         this.node = node;
         this.tasks = tasks;
         maxBytes = node.admission().memory().limit() / 8;
@@ -74,10 +74,10 @@ final class Tracking {
     }
 
     /** Turns tracking off, if it is on. Called on the connection's thread. */
-    void stop(Client client) {
-        var tracker = client.tracker;
+    public void stop(Client client) {
+        var tracker = client.tracker();
         if (tracker != null) {
-            client.tracker = null;
+            client.setTracker(null);
             remove(tracker);
         }
     }
@@ -99,18 +99,18 @@ final class Tracking {
      *
      * @param repliedBy the request whose reply will have the result: the command itself, or EXEC
      */
-    void beforeRead(Request command, Request repliedBy) {
-        var tracker = command.client.tracker;
+    public void beforeRead(Request command, Request repliedBy) {
+        var tracker = command.client.tracker();
         if (tracker == null || command.command.right() != Command.Right.READ || !tracker.tracksNextRead()) {
             return;
         }
         var keys = command.command.keysOf(command).stream().map(command::bytes).toList();
         if (!keys.isEmpty()) {
             register(tracker, command.table(), keys);
-            if (repliedBy.afterReply.isEmpty()) {
-                repliedBy.afterReply = new ArrayList<>(2);
+            if (repliedBy.afterReply().isEmpty()) {
+                repliedBy.setAfterReply(new ArrayList<>(2));
             }
-            repliedBy.afterReply.add(() -> replied(tracker, keys));
+            repliedBy.afterReply().add(() -> replied(tracker, keys));
         }
     }
 
@@ -142,12 +142,12 @@ final class Tracking {
      *
      * @return null if there is nothing to wait for
      */
-    CompletableFuture<?> invalidated(Client writer, List<Step> steps) {
-        if (writer.tracker == null) {
+    public CompletableFuture<?> invalidated(Client writer, List<Step> steps) {
+        if (writer.tracker() == null) {
             return null;
         }
         var waits = steps.stream()
-                .flatMap(step -> step.written.stream())
+                .flatMap(step -> step.written().stream())
                 .map(this::reached)
                 .filter(wait -> !wait.isDone())
                 .toArray(CompletableFuture[]::new);
@@ -164,7 +164,7 @@ final class Tracking {
         return wait.done();
     }
 
-    synchronized Map<String, Integer> statistics() {
+    public synchronized Map<String, Integer> statistics() {
         return Map.of(
                 "tracking_total_keys", readers.keySet().size(),
                 "tracking_total_items", readers.size(),
@@ -204,7 +204,7 @@ final class Tracking {
      * Closes the feeds that lag, are unused or cannot continue in the current topology, and starts the missing feeds of
      * trackers in BCAST mode.
      */
-    synchronized void refresh() {
+    public synchronized void refresh() {
         if (tables.isEmpty() && broadcasts.isEmpty()) {
             return;
         }

@@ -12,11 +12,11 @@ import java.util.Locale;
 import java.util.Set;
 
 /** The subcommands of CLIENT for client-side caching: see {@link Tracking}. */
-final class TrackingCommands {
+public final class TrackingCommands {
     private TrackingCommands() {}
 
     /** TRACKING ON | OFF [REDIRECT id] [PREFIX prefix ..] [BCAST] [OPTIN] [OPTOUT]. */
-    static Plan tracking(Request request) {
+    public static Plan tracking(Request request) {
         if (request.size() < 3) {
             throw request.wrongSubcommandArity();
         }
@@ -42,7 +42,7 @@ final class TrackingCommands {
             }
         }
         return switch (request.word(2)) {
-            case "ON" -> turnOn(request, mode(request.client.tracker, modes, !prefixes.isEmpty()), receiver, prefixes);
+            case "ON" -> turnOn(request, mode(request.client.tracker(), modes, !prefixes.isEmpty()), receiver, prefixes);
             case "OFF" -> {
                 request.services.tracking().stop(request.client);
                 yield Reply.OK;
@@ -57,8 +57,8 @@ final class TrackingCommands {
      */
     private static Client receiver(Request request, long id) {
         var receiver = request.services.clients().find(id);
-        var caller = receiver == null ? null : receiver.caller;
-        if (caller == null || !caller.name().equals(request.client.caller.name())) {
+        var caller = receiver == null ? null : receiver.caller();
+        if (caller == null || !caller.name().equals(request.client.caller().name())) {
             throw new RedisException("ERR The client ID you want redirect to does not exist. It must be a connection to"
                     + " the same node, with the same token");
         }
@@ -89,7 +89,7 @@ final class TrackingCommands {
     /** @param receiver the client that REDIRECT names; null without REDIRECT */
     private static Plan turnOn(Request request, Mode mode, Client receiver, List<ByteString> prefixes) {
         var client = request.client;
-        var tracker = client.tracker == null ? new Tracker(client, mode) : client.tracker;
+        var tracker = client.tracker() == null ? new Tracker(client, mode) : client.tracker();
         boolean isForAllKeys = mode == Mode.BCAST && prefixes.isEmpty();
         var started = request.services
                 .tracking()
@@ -99,13 +99,13 @@ final class TrackingCommands {
                         isForAllKeys ? List.of(ByteString.EMPTY) : prefixes);
         tracker.redirectId = receiver == null ? 0 : receiver.id;
         tracker.isRedirectBroken = false;
-        client.tracker = tracker;
+        client.setTracker(tracker);
         return new Plan.Async(() -> started.thenApply(done -> Reply.OK));
     }
 
     /** CACHING YES | NO. */
-    static Plan caching(Request request) {
-        var tracker = request.client.tracker;
+    public static Plan caching(Request request) {
+        var tracker = request.client.tracker();
         if (tracker == null) {
             throw new RedisException("ERR CLIENT CACHING can be called only when the client is in tracking mode with"
                     + " OPTIN or OPTOUT mode enabled");
@@ -125,14 +125,14 @@ final class TrackingCommands {
     }
 
     /** The reply to GETREDIR: -1 without tracking, 0 without REDIRECT. */
-    static long redirectOf(Client client) {
-        var tracker = client.tracker;
+    public static long redirectOf(Client client) {
+        var tracker = client.tracker();
         return tracker == null ? -1 : tracker.redirectId;
     }
 
     /** TRACKINGINFO. */
-    static Plan info(Client client) {
-        var tracker = client.tracker;
+    public static Plan info(Client client) {
+        var tracker = client.tracker();
         var flags = new ArrayList<>(List.of(tracker == null ? "off" : "on"));
         if (tracker != null && tracker.mode != Mode.DEFAULT) {
             flags.add(tracker.mode.name().toLowerCase(Locale.ROOT));
@@ -154,8 +154,8 @@ final class TrackingCommands {
     }
 
     /** The letters that describe tracking in the {@code flags} field of CLIENT LIST. */
-    static String flagsOf(Client client) {
-        var tracker = client.tracker;
+    public static String flagsOf(Client client) {
+        var tracker = client.tracker();
         return tracker == null
                 ? ""
                 : "t" + (tracker.isRedirectBroken ? "R" : "") + (tracker.mode == Mode.BCAST ? "B" : "");

@@ -25,7 +25,7 @@ import java.util.stream.IntStream;
  * until enough replicas have applied their logs up to those indexes. Afterwards the client can read its own writes from
  * these replicas with READONLY.
  */
-final class WaitCommand {
+public final class WaitCommand {
     private static final long MAX_PAUSE_MILLIS = 100;
 
     /** The value in {@link #targets} for a partition whose primary has not responded yet. No replica can reach it. */
@@ -60,9 +60,9 @@ final class WaitCommand {
      * @param guaranteed the number of replicas, besides the primary, that have every acknowledged write
      * @param toReply builds the reply from the number of replicas that have the writes
      */
-    static Plan plan(Request request, long wanted, long timeoutMillis, long guaranteed, LongFunction<Reply> toReply) {
+    public static Plan plan(Request request, long wanted, long timeoutMillis, long guaranteed, LongFunction<Reply> toReply) {
         // As in Redis, WAIT does not block within a transaction.
-        if (wanted <= guaranteed || request.isQueued || !RedisQueries.areEnabled(request.services)) {
+        if (wanted <= guaranteed || request.isQueued() || !RedisQueries.areEnabled(request.services)) {
             return toReply.apply(guaranteed);
         }
         var wait = new WaitCommand(request, wanted, guaranteed);

@@ -10,9 +10,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** A blocking command, such as BLPOP. It waits at its partition's primary if it finds nothing. Thread-safe. */
-final class Waiter implements Plan {
-    final Request request;
-    final Blocking blocking;
+public final class Waiter implements Plan {
+    public final Request request;
+    public final Blocking blocking;
 
     /** The plan for one attempt of the command. It has exactly one step. */
     final Plan.Keyed attempt;
@@ -25,7 +25,7 @@ final class Waiter implements Plan {
 
     private volatile Wait wait;
 
-    Waiter(Request request, Blocking blocking, Plan.Keyed attempt) {
+    public Waiter(Request request, Blocking blocking, Plan.Keyed attempt) {
         this.request = request;
         this.blocking = blocking;
         this.attempt = attempt;

@@ -7,16 +7,16 @@ import io.aitta.proto.v1.RedisReply;
  * Collects a reply that may have very many elements. That of a plain read is {@link ReplyPacker packed} as it grows. In a
  * transaction or script it stays objects, which count toward the limit.
  */
-final class Aggregate {
+public final class Aggregate {
     /** What an item costs besides its bytes. It bounds the number of small items. */
-    static final int ITEM_BYTES = 16;
+    public static final int ITEM_BYTES = 16;
 
     private final Invocation call;
     private final ReplyPacker packer;
     private final RedisReply.Builder reply;
     private long bytes;
 
-    Aggregate(Invocation call, RedisReply.Builder reply) {
+    public Aggregate(Invocation call, RedisReply.Builder reply) {
         this.call = call;
         this.packer = call.packer();
         this.reply = reply;
@@ -27,7 +27,7 @@ final class Aggregate {
      *
      * @return true, so that it can be a visitor
      */
-    boolean add(RedisReply... elements) {
+    public boolean add(RedisReply... elements) {
         if (packer != null && bytes >= SizeLimits.FIELDS_READ) {
             packer.pack(reply.getElementsList());
             reply.clearElements();
@@ -44,7 +44,7 @@ final class Aggregate {
     }
 
     /** The reply, without the elements that were packed. */
-    RedisReply build() {
+    public RedisReply build() {
         var rest = reply.build();
         if (packer != null && packer.hasPacked()) {
             packer.requireFitting(rest);

@@ -12,7 +12,7 @@ public class Arguments {
     private final List<ByteString> arguments;
 
     /** @param name of the command, in lower case */
-    protected Arguments(String name, List<ByteString> arguments) {
+    public Arguments(String name, List<ByteString> arguments) {
         this.name = name;
         this.arguments = arguments;
     }
@@ -45,7 +45,7 @@ public class Arguments {
     }
 
     /** @param error the reply if the argument is smaller, or is not an integer */
-    long atLeast(int position, long min, String error) {
+    public long atLeast(int position, long min, String error) {
         long number = Numbers.read(bytes(position)).orElse(Long.MIN_VALUE);
         if (number < min) {
             throw new RedisException(error);
@@ -54,12 +54,12 @@ public class Arguments {
     }
 
     /** Reads a number of elements, which may be 0. */
-    long count(int position) {
+    public long count(int position) {
         return atLeast(position, 0, "ERR value is out of range, must be positive");
     }
 
     /** Reads an integer whose sign is an option, so that its absolute value must exist. */
-    long negatable(int position) {
+    public long negatable(int position) {
         long number = integer(position);
         if (number == Long.MIN_VALUE) {
             throw new RedisException(
@@ -69,7 +69,7 @@ public class Arguments {
     }
 
     /** Returns which of the words an argument is. Any other is a syntax error. */
-    int choice(int position, String... words) {
+    public int choice(int position, String... words) {
         int index = Arrays.asList(words).indexOf(word(position));
         if (index < 0) {
             throw RedisException.syntax();
@@ -78,17 +78,17 @@ public class Arguments {
     }
 
     /** Returns whether there is an argument at a position. If so, it must be this option, and the last argument. */
-    boolean endsWithOption(int position, String option) {
+    public boolean endsWithOption(int position, String option) {
         requireAtMost(position + 1);
         return position < size() && choice(position, option) == 0;
     }
 
     /** @param arity as in Redis: the number of arguments with the name, or if negative, their minimum */
-    boolean hasArity(int arity) {
+    public boolean hasArity(int arity) {
         return arity >= 0 ? size() == arity : size() >= -arity;
     }
 
-    void requireAtMost(int arguments) {
+    public void requireAtMost(int arguments) {
         if (size() > arguments) {
             throw RedisException.syntax();
         }
@@ -112,7 +112,7 @@ public class Arguments {
                 "ERR unknown subcommand '" + text(1) + "'. Try " + name.toUpperCase(Locale.ROOT) + " HELP.");
     }
 
-    RedisException invalidExpiry() {
+    public RedisException invalidExpiry() {
         return new RedisException("ERR invalid expire time in '" + name + "' command");
     }
 }

@@ -22,7 +22,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /** Commands on sparse arrays. All indexes are unsigned. {@link ArraySearch} has those that search or aggregate a range. */
-final class ArrayCommands {
+public final class ArrayCommands {
     private static final Pattern INDEX = Pattern.compile("0|[1-9][0-9]{0,19}");
 
     /** Redis's limit for ARGETRANGE, whose reply has an item for each index. */
@@ -33,7 +33,7 @@ final class ArrayCommands {
 
     private ArrayCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("arcount", 2, READ, Keys.ONE, call -> read(call, array -> unsigned(array.count())));
         registry.add("ardel", -3, SHRINK, Keys.ONE, ArrayCommands::delete);
         registry.add("ardelrange", -4, SHRINK, Keys.ONE, ArrayCommands::deleteRanges);

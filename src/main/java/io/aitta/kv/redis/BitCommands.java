@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /** Commands on the bits of strings. Bit 0 is the highest bit of the first byte. */
-final class BitCommands {
+public final class BitCommands {
     private static final String BAD_OFFSET = "ERR bit offset is not an integer or out of range";
     private static final long MAX_BITS = 1L << 32;
 
@@ -65,7 +65,7 @@ final class BitCommands {
 
     private BitCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("bitcount", -2, READ, Keys.ONE, BitCommands::count);
         registry.add("bitfield", -2, GROW, Keys.ONE, call -> new BitFields(call, true));
         registry.add("bitfield_ro", -2, READ, Keys.ONE, call -> new BitFields(call, false));

@@ -22,7 +22,7 @@ public record Blocking(long timeoutMillis, List<ByteString> keys, ValueType type
     }
 
     /** @param timeoutPosition that of a number of seconds; -1 for the last argument */
-    static Function<Arguments, Optional<Blocking>> on(Keys keys, int timeoutPosition, ValueType type) {
+    public static Function<Arguments, Optional<Blocking>> on(Keys keys, int timeoutPosition, ValueType type) {
         return call -> {
             var seconds = call.bytes(Math.floorMod(timeoutPosition, call.size()));
             double millis = Math.ceil(1000 * Numbers.score(seconds, "ERR timeout is not a float or out of range"));

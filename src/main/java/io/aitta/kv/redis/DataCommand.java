@@ -44,7 +44,7 @@ public final class DataCommand {
      * result, so invalid arguments are rejected before they cost a message or a log entry.
      */
     @FunctionalInterface
-    interface Definition {
+    public interface Definition {
         Action prepare(Invocation call);
     }
 
@@ -52,7 +52,7 @@ public final class DataCommand {
      * Throws {@link Rejected} or {@link RedisException} only before its first write, since MULTI does not roll back.
      */
     @FunctionalInterface
-    interface Action {
+    public interface Action {
         RedisReply run(KeySpace keys) throws Rejected;
     }
 

@@ -191,7 +191,7 @@ public final class DataCommands {
     }
 
     /** Throws a limit, so that neither EXEC nor a script's pcall can continue after it. */
-    static RedisReply replyUnlessLimit(RedisException error) {
+    public static RedisReply replyUnlessLimit(RedisException error) {
         if (error.isLimit()) {
             throw error;
         }

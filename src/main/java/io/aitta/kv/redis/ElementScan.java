@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  * remember them. The position in a hash is a name, which does not fit into a cursor: the Redis port keeps those, and
  * the HSCAN of this class, which scripts and gRPC use, returns all matches at once.
  */
-final class ElementScan {
+public final class ElementScan {
     private static final long DEFAULT_COUNT = 10;
 
     /** Like Redis, a scan returns a sorted set of up to this size in one page. */
@@ -33,7 +33,7 @@ final class ElementScan {
     private long visited;
     private long visitedBytes;
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("hscan", -3, READ, Keys.ONE, call -> new ElementScan(call, true)::hash);
         registry.add("sscan", -3, READ, Keys.ONE, call -> new ElementScan(call, false)::set);
         registry.add("zscan", -3, READ, Keys.ONE, call -> new ElementScan(call, false)::sortedSet);

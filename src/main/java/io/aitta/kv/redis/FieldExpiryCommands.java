@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.function.ToLongFunction;
 
 /** Commands on the expiry times of a hash's fields. Each replies with a number for each field that it names. */
-final class FieldExpiryCommands {
+public final class FieldExpiryCommands {
     /** The latest time that Redis accepts, in the year 4199. */
     private static final long MAX_MILLIS = (1L << 46) - 1;
 
@@ -30,7 +30,7 @@ final class FieldExpiryCommands {
 
     private FieldExpiryCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("hexpire", -6, GROW, Keys.ONE, call -> expire(call, 1000, true));
         registry.add("hexpireat", -6, GROW, Keys.ONE, call -> expire(call, 1000, false));
         registry.add("hexpiretime", -5, READ, Keys.ONE, call -> expiry(call, 1000, false));

@@ -16,10 +16,10 @@ import java.util.Set;
 import java.util.function.Function;
 
 /** Commands on sorted sets whose scores are {@link GeoPoint}s. See also {@link GeoSearch}. */
-final class GeoCommands {
+public final class GeoCommands {
     private GeoCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("geoadd", -5, GROW, Keys.ONE, GeoCommands::add);
         registry.add("geodist", -4, READ, Keys.ONE, GeoCommands::distance);
         registry.add("geohash", -2, READ, Keys.ONE, call -> each(call, at -> Replies.bulk(at.geohash()), Replies.NIL));

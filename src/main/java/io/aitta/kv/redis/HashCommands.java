@@ -24,11 +24,11 @@ import java.util.function.BiPredicate;
 import java.util.function.LongFunction;
 
 /** Commands on hashes. */
-final class HashCommands {
+public final class HashCommands {
 
     private HashCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("hdel", -3, SHRINK, Keys.ONE, HashCommands::delete);
         registry.add("hexists", 3, READ, Keys.ONE, HashCommands::exists);
         registry.add("hget", 3, READ, Keys.ONE, HashCommands::get);

@@ -13,10 +13,10 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /** Commands on strings that hold a {@link HyperLogLog}. */
-final class HyperLogLogCommands {
+public final class HyperLogLogCommands {
     private HyperLogLogCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("pfadd", -2, GROW, Keys.ONE, HyperLogLogCommands::add);
         registry.add("pfcount", -2, READ, Keys.ALL, HyperLogLogCommands::count);
         registry.add("pfmerge", -2, GROW, Keys.ALL, HyperLogLogCommands::merge);

@@ -16,9 +16,9 @@ import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 
 /** A command's arguments, with the settings of its table and the time. Methods throw {@link RedisException}. */
-final class Invocation extends Arguments {
+public final class Invocation extends Arguments {
     /** How much a command reads for a sample or a page. */
-    static final int SAMPLE_BYTES = 4 << 20;
+    public static final int SAMPLE_BYTES = 4 << 20;
 
     /** The approximate memory of an open collection. */
     private static final int OPERAND_BYTES = 256;
@@ -59,52 +59,52 @@ final class Invocation extends Arguments {
         return isNested;
     }
 
-    Script script() {
+    public Script script() {
         return command.getScript();
     }
 
-    TableSettings table() {
+    public TableSettings table() {
         return table;
     }
 
     /** Whether a command that Redis counts as a write must abort transactions that watch the key, even if nothing changes. */
-    boolean isWatchStrict() {
+    public boolean isWatchStrict() {
         return Feature.STRICT_WATCH.isEnabledAt(table.getClusterVersion());
     }
 
     /** The time to live of a new key, unless the command specifies one; 0 if it never expires. */
-    long defaultTimeToLiveMillis() {
+    public long defaultTimeToLiveMillis() {
         return table.getDefaultTimeToLiveMillis();
     }
 
     /** Rejects an option of an older command until the cluster version has {@link Feature#REDIS_8}. */
-    void requireRedis8(String option) {
+    public void requireRedis8(String option) {
         RedisException.requireEnabled(Feature.REDIS_8, table.getClusterVersion(), option);
     }
 
     /** Opens the collection whose key is at a position. */
-    Elements open(KeySpace keys, int position, ValueType type) throws Rejected {
+    public Elements open(KeySpace keys, int position, ValueType type) throws Rejected {
         return Elements.open(keys, bytes(position), type, defaultTimeToLiveMillis());
     }
 
     /** Begins the collection that will replace the key at a position. */
-    Elements replace(KeySpace keys, int position, ValueType type) {
+    public Elements replace(KeySpace keys, int position, ValueType type) {
         return Elements.replace(keys, bytes(position), type, defaultTimeToLiveMillis());
     }
 
     /** Accounts for an element that the command keeps in memory, and returns it. Call this before the first write. */
-    ByteString hold(ByteString element) {
+    public ByteString hold(ByteString element) {
         charge(Replies.ELEMENT_BYTES + element.size());
         return element;
     }
 
     /** Reports that the command no longer keeps what it has held so far. */
-    void releaseHeld() {
+    public void releaseHeld() {
         heldBytes = 0;
     }
 
     /** Accounts for one of many collections that are open at the same time, whose key is at a position. */
-    void holdOperand(KeySpace keys, int position) {
+    public void holdOperand(KeySpace keys, int position) {
         // An open collection refers to its header, and has a decoded copy of the rows that are packed there.
         var header = keys.get(bytes(position)).orElse(StoredValue.getDefaultInstance());
         charge(OPERAND_BYTES + 2 * header.getPackedRows().size());
@@ -119,17 +119,17 @@ final class Invocation extends Arguments {
     }
 
     /** See {@link KeySpace#maxBytes}. */
-    int maxBytes() {
+    public int maxBytes() {
         return KeySpace.maxBytes(table);
     }
 
     /** An entry of a stream must fit into a reply, and into the request that restores it. */
-    int maxEntryBytes() {
+    public int maxEntryBytes() {
         return maxBytes() / 2;
     }
 
     /** Accounts for a part of a reply that is not packed, and returns it. */
-    RedisReply holdReply(RedisReply part) {
+    public RedisReply holdReply(RedisReply part) {
         long bytes = Replies.ELEMENT_BYTES + Replies.heapBytes(part);
         replyBytes += bytes;
         if (replyBytes > maxBytes()) {
@@ -140,7 +140,7 @@ final class Invocation extends Arguments {
     }
 
     /** Whether {@link #holdReply} would accept a further part. */
-    boolean fitsReply(RedisReply part) {
+    public boolean fitsReply(RedisReply part) {
         return replyBytes + Replies.ELEMENT_BYTES + Replies.heapBytes(part) <= maxBytes();
     }
 
@@ -150,12 +150,12 @@ final class Invocation extends Arguments {
     }
 
     /** The number of fields in a page of a hash; 0 if all are wanted. */
-    int pageSize() {
+    public int pageSize() {
         return command.getMaxItems();
     }
 
     /** The name of the last field of the previous page; null for the first page. */
-    ByteString cursor() {
+    public ByteString cursor() {
         return command.hasCursor() ? command.getCursor() : null;
     }
 
@@ -168,21 +168,21 @@ final class Invocation extends Arguments {
     }
 
     /** Returns an argument that will be stored as a value. */
-    ByteString newValue(int position) {
+    public ByteString newValue(int position) {
         return limited(position, "string", table.getMaxValueBytes());
     }
 
-    List<ByteString> newValuesFrom(int position) {
+    public List<ByteString> newValuesFrom(int position) {
         return IntStream.range(position, size()).mapToObj(this::newValue).toList();
     }
 
     /** Returns an argument that will be the name of a field. gRPC, which restores backups, has the same limit. */
-    ByteString fieldName(int position) {
+    public ByteString fieldName(int position) {
         return limited(position, "field name", table.getMaxNameBytes());
     }
 
     /** A field with an expiry time has three rows with its name, and their removal must always fit into one operation. */
-    void checkExpiringName(ByteString name) {
+    public void checkExpiringName(ByteString name) {
         if (name.size() > table.getMaxKeyBytes()) {
             throw RedisException.tooLarge("name of a field with an expiry time", table.getMaxKeyBytes());
         }
@@ -196,7 +196,7 @@ final class Invocation extends Arguments {
     }
 
     /** Reads an option such as EX and its number, as a time in Unix milliseconds. */
-    long expiryOption(int position) {
+    public long expiryOption(int position) {
         if (!hasAfter(position)) {
             throw RedisException.syntax();
         }
@@ -210,7 +210,7 @@ final class Invocation extends Arguments {
     }
 
     /** As {@link #expiry}, for a number that must be above 0. */
-    long positiveExpiry(int position, long unitMillis, boolean isRelative) {
+    public long positiveExpiry(int position, long unitMillis, boolean isRelative) {
         if (integer(position) <= 0) {
             throw invalidExpiry();
         }
@@ -222,7 +222,7 @@ final class Invocation extends Arguments {
      *
      * @param isRelative whether the number counts from now
      */
-    long expiry(int position, long unitMillis, boolean isRelative) {
+    public long expiry(int position, long unitMillis, boolean isRelative) {
         long number = integer(position);
         long from = isRelative ? nowMillis : 0;
         if (number > (Long.MAX_VALUE - from) / unitMillis || number < Long.MIN_VALUE / unitMillis) {

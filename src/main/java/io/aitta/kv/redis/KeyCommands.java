@@ -19,7 +19,7 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 
 /** Commands on keys of any type. */
-final class KeyCommands {
+public final class KeyCommands {
     /** The longest value that Redis calls "embstr". */
     private static final int LONGEST_EMBEDDED = 44;
 
@@ -121,7 +121,7 @@ final class KeyCommands {
      * @param millis in Unix milliseconds; 0 for never
      * @param writesSameTime whether to write even if the key has this expiry time already
      */
-    static void expireOrDelete(KeySpace keys, ByteString key, long millis, boolean writesSameTime) {
+    public static void expireOrDelete(KeySpace keys, ByteString key, long millis, boolean writesSameTime) {
         if (millis != 0 && millis <= keys.nowMillis()) {
             keys.delete(key);
         } else {
@@ -130,7 +130,7 @@ final class KeyCommands {
     }
 
     /** Whether the options NX, XX, GT and LT allow a change of an expiry time. */
-    static boolean allows(Set<String> options, long oldMillis, long newMillis) {
+    public static boolean allows(Set<String> options, long oldMillis, long newMillis) {
         // 0 means never, which is later than all other times. As an unsigned number, 0 minus 1 is the largest.
         int order = Long.compareUnsigned(newMillis - 1, oldMillis - 1);
         return !(options.contains(oldMillis == 0 ? "XX" : "NX")

@@ -20,10 +20,10 @@ import java.util.List;
 import java.util.function.Function;
 
 /** Commands on lists. */
-final class ListCommands {
+public final class ListCommands {
     private ListCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         Definition move = call -> move(call, end(call, 3), end(call, 4));
         Definition rotate = call -> move(call, RIGHT, LEFT);
         registry.add("lindex", 3, READ, Keys.ONE, ListCommands::get);

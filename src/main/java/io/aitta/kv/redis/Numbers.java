@@ -22,7 +22,7 @@ public final class Numbers {
     private Numbers() {}
 
     /** Reads a double, which may be written as infinite but must not overflow. */
-    static double score(ByteString bytes, String error) {
+    public static double score(ByteString bytes, String error) {
         String text = bytes.toString(StandardCharsets.ISO_8859_1);
         if (SCORE.matcher(text).matches()) {
             double score = Double.parseDouble(text);
@@ -37,7 +37,7 @@ public final class Numbers {
         throw new RedisException(error);
     }
 
-    static boolean isInfinite(String text) {
+    public static boolean isInfinite(String text) {
         return INFINITE.matcher(text).matches();
     }
 
@@ -47,7 +47,7 @@ public final class Numbers {
      * @param infinite the error message for an infinite number
      * @throws RedisException if the text is not a finite number
      */
-    static String decimal(String text, String infinite) {
+    public static String decimal(String text, String infinite) {
         if (INFINITE.matcher(text).matches()) {
             throw new RedisException(infinite);
         }
@@ -63,7 +63,7 @@ public final class Numbers {
      * @param current empty counts as 0
      * @param notANumber the error message if one of them is not a number in the range of {@link Decimal}
      */
-    static ByteString add(Optional<ByteString> current, String amount, String notANumber) {
+    public static ByteString add(Optional<ByteString> current, String amount, String notANumber) {
         Function<ByteString, BigDecimal> parse = text ->
                 Decimal.parseFraction(text).orElseThrow(() -> new RedisException(ErrorReason.NOT_A_NUMBER, notANumber));
         var sum = current.map(parse).orElse(BigDecimal.ZERO).add(parse.apply(ByteString.copyFromUtf8(amount)));

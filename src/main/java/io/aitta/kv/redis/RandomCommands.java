@@ -21,7 +21,7 @@ import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 
 /** HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. A positive count asks for distinct elements; with a negative one they repeat. */
-final class RandomCommands {
+public final class RandomCommands {
     private static final long MAX_REPEATED = 1_000_000;
 
     /** Elements that may repeat are drawn in batches of this size. */
@@ -46,7 +46,7 @@ final class RandomCommands {
 
     private RandomCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("hrandfield", -2, READ, Keys.ONE, call -> sample(call, "WITHVALUES", RandomCommands::hash));
         registry.add("srandmember", -2, READ, Keys.ONE, call -> sample(call, null, RandomCommands::set));
         registry.add("zrandmember", -2, READ, Keys.ONE, call -> sample(call, "WITHSCORES", RandomCommands::sortedSet));

@@ -1,17 +1,17 @@
 package io.aitta.kv.redis;
 
 /** A range of indexes as in LRANGE: both ends are included, and negative ones count from the end. */
-record Ranks(long start, long stop) {
-    static Ranks at(Arguments call, int position) {
+public record Ranks(long start, long stop) {
+    public static Ranks at(Arguments call, int position) {
         return new Ranks(call.integer(position), call.integer(position + 1));
     }
 
     /** From 0 to {@code size}. */
-    long first(long size) {
+    public long first(long size) {
         return start < 0 ? Math.max(0, size + start) : Math.min(start, size);
     }
 
-    long count(long size) {
+    public long count(long size) {
         long last = stop < 0 ? size + stop : Math.min(stop, size - 1);
         return last < first(size) ? 0 : last - first(size) + 1;
     }

@@ -10,22 +10,22 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /** Collects the commands of each data type. {@link DataCommand} explains the parameters. */
-record Registry(Map<ByteString, DataCommand> commands, Feature feature) {
+public record Registry(Map<ByteString, DataCommand> commands, Feature feature) {
     /** The registry for commands that are newer than the first release. */
-    Registry since(Feature newer) {
+    public Registry since(Feature newer) {
         return new Registry(commands, newer);
     }
 
-    void add(String name, int arity, Access access, Keys keys, Definition definition) {
+    public void add(String name, int arity, Access access, Keys keys, Definition definition) {
         add(name, arity, access, keys, Split.NEVER, definition);
     }
 
-    void add(String name, int arity, Access access, Keys keys, Split split, Definition definition) {
+    public void add(String name, int arity, Access access, Keys keys, Split split, Definition definition) {
         add(new DataCommand(name, arity, access, keys, split, definition, null, feature));
     }
 
     /** @param blocking gets arguments that {@code attempt} has accepted; returns empty if this call does not block */
-    void addBlocking(
+    public void addBlocking(
             String name,
             int arity,
             Access access,

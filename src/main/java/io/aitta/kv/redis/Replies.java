@@ -17,7 +17,7 @@ public final class Replies {
     public static final RedisReply NIL_ARRAY = of(Kind.NIL_ARRAY).build();
 
     /** The memory that an element of a reply takes in addition to its bytes. */
-    static final int ELEMENT_BYTES = 112;
+    public static final int ELEMENT_BYTES = 112;
 
     private Replies() {}
 
@@ -104,7 +104,7 @@ public final class Replies {
         return array.build();
     }
 
-    static RedisReply firstOrNil(RedisReply array) {
+    public static RedisReply firstOrNil(RedisReply array) {
         return array.getElementsCount() == 0 ? NIL : array.getElements(0);
     }
 

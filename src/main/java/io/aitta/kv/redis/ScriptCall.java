@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Set;
 
 /** One call of a script: its keys and arguments, and the rules for the commands that it sends. */
-final class ScriptCall {
+public final class ScriptCall {
     /** The commands of the Redis port that Redis would know in a script. */
     private static final Set<String> NOT_ALLOWED = Set.of(
             "auth",
@@ -62,7 +62,7 @@ final class ScriptCall {
      * The receiving node turns EVAL into EVALSHA, and attaches the script. Read-only scripts run on the primary too.
      * All count as SHRINK, because the rule for full disks applies to each of their commands.
      */
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add(
                 "evalsha", -3, DataCommand.Access.SHRINK, Keys.counted(2), call -> new ScriptCall(call, false)::run);
         registry.add(

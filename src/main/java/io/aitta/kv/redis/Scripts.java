@@ -113,7 +113,7 @@ public final class Scripts {
     }
 
     /** The commands of a transaction as they were before {@link #deduplicate}. */
-    static List<RedisCommand> commandsOf(RedisRequest transaction) {
+    public static List<RedisCommand> commandsOf(RedisRequest transaction) {
         var codes = new HashMap<String, ByteString>();
         var commands = new ArrayList<RedisCommand>();
         for (var command : transaction.getCommandsList()) {

@@ -24,7 +24,7 @@ import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 
 /** Commands on sets.  */
-final class SetCommands {
+public final class SetCommands {
     private enum Operator {
         INTERSECTION,
         DIFFERENCE,
@@ -36,7 +36,7 @@ final class SetCommands {
 
     private SetCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("sadd", -3, GROW, Keys.ONE, call -> change(call, call.newValuesFrom(2), SetValue::add));
         registry.add(
                 "scard",

@@ -25,7 +25,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /** SORT and SORT_RO. They sort in memory. */
-final class SortCommand implements Action {
+public final class SortCommand implements Action {
     /** @param weight null if the key or field that BY names is missing */
     private record Item(ByteString element, ByteString weight, double score) {}
 
@@ -44,7 +44,7 @@ final class SortCommand implements Action {
     /** The position of the key after STORE; 0 if there is none. */
     private int destination;
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add(
                 "sort",
                 -2,

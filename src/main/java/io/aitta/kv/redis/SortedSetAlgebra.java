@@ -28,7 +28,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 
 /** Unions, intersections and differences of sorted sets. A set counts as a sorted set whose scores are all 1. */
-final class SortedSetAlgebra implements Action {
+public final class SortedSetAlgebra implements Action {
     private static final List<DoubleBinaryOperator> AGGREGATES =
             List.of((one, other) -> zeroIfNan(one + other), Math::min, Math::max);
 
@@ -61,7 +61,7 @@ final class SortedSetAlgebra implements Action {
     private boolean withScores;
     private long limit;
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         Map.of("zinter", Operator.INTERSECTION, "zdiff", Operator.DIFFERENCE, "zunion", Operator.UNION)
                 .forEach((name, operator) -> {
                     registry.add(name, -3, READ, Keys.counted(1), of(operator, Output.REPLY));

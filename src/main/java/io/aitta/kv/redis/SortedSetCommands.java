@@ -18,12 +18,12 @@ import java.util.Set;
 import java.util.function.UnaryOperator;
 
 /** Commands on the members of a sorted set. See also {@link SortedSetRanges} and {@link SortedSetAlgebra}. */
-final class SortedSetCommands {
+public final class SortedSetCommands {
     private static final Set<String> ADD_OPTIONS = Set.of("NX", "XX", "GT", "LT", "CH", "INCR");
 
     private SortedSetCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("zadd", -4, GROW, Keys.ONE, call -> new Add(call, Set.of()));
         registry.add(
                 "zcard",

@@ -16,7 +16,7 @@ import io.aitta.proto.v1.ValueType;
 import java.util.Objects;
 
 /** Commands on ranges of a sorted set. */
-final class SortedSetRanges {
+public final class SortedSetRanges {
     private static final ByteString EXCLUSIVE = ByteString.copyFromUtf8("(");
     private static final ByteString INCLUSIVE = ByteString.copyFromUtf8("[");
 
@@ -34,7 +34,7 @@ final class SortedSetRanges {
 
     private SortedSetRanges() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("zcount", 4, READ, Keys.ONE, call -> count(call, By.SCORE));
         registry.add("zlexcount", 4, READ, Keys.ONE, call -> count(call, By.LEX));
         registry.add("zrange", -4, READ, Keys.ONE, call -> read(call, null, false));

@@ -17,12 +17,12 @@ import java.util.List;
 import java.util.Optional;
 
 /** Registers the commands on streams, and implements those on entries. */
-final class StreamCommands {
+public final class StreamCommands {
 
     private StreamCommands() {}
 
     /** Reading and claiming count as SHRINK, so that consumers can drain a stream when a disk is nearly full. */
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("xack", -4, SHRINK, Keys.ONE, StreamGroupCommands::acknowledge);
         registry.add("xadd", -5, GROW, Keys.ONE, StreamCommands::add);
         registry.add("xautoclaim", -6, SHRINK, Keys.ONE, StreamClaim::scanning);

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** The arguments and replies that the commands on streams share. Methods throw {@link RedisException}. */
-final class Streams {
+public final class Streams {
     private Streams() {}
 
     static StreamValue open(Invocation call, KeySpace keys, int position) throws Rejected {
@@ -58,18 +58,18 @@ final class Streams {
         return group.consumer(consumer).isEmpty() ? "xgroup-createconsumer" : KeySpace.SILENT;
     }
 
-    static void require(boolean condition, String message) {
+    public static void require(boolean condition, String message) {
         if (!condition) {
             throw new RedisException("ERR " + message);
         }
     }
 
-    static long integer(Arguments call, int position, String message) {
+    public static long integer(Arguments call, int position, String message) {
         return Numbers.read(call.bytes(position)).orElseThrow(() -> new RedisException("ERR " + message));
     }
 
     /** The option at a position, in upper case; empty if its value is missing. */
-    static String option(Arguments call, int position) {
+    public static String option(Arguments call, int position) {
         return call.hasAfter(position) ? call.word(position) : "";
     }
 

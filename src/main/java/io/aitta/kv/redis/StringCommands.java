@@ -23,7 +23,7 @@ import java.util.Set;
 import java.util.stream.IntStream;
 
 /** Commands on string values. */
-final class StringCommands {
+public final class StringCommands {
     /** The conditions on the value of a key, or on its digest. */
     private static final Set<String> COMPARISONS = Set.of("IFEQ", "IFNE", "IFDEQ", "IFDNE");
 
@@ -31,7 +31,7 @@ final class StringCommands {
 
     private StringCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("append", 3, GROW, Keys.ONE, StringCommands::append);
         registry.add("decr", 2, GROW, Keys.ONE, call -> increment(call, -1));
         registry.add("decrby", 3, GROW, Keys.ONE, StringCommands::decrementBy);

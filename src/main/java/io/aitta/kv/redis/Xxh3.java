@@ -8,8 +8,8 @@ import java.util.HexFormat;
  * XXH3 with the default secret and no seed, written from the xxHash specification (version 0.2.0). Redis shows these hashes in
  * DIGEST, and stores them for XADD IDMPAUTO, so no other function will do. Thread-safe.
  */
-final class Xxh3 {
-    record Hash128(long low, long high) {}
+public final class Xxh3 {
+    public record Hash128(long low, long high) {}
 
     private static final long PRIME32_1 = 0x9E3779B1L;
     private static final long PRIME32_2 = 0x85EBCA77L;
@@ -49,7 +49,7 @@ final class Xxh3 {
                 : bytes.length <= 240 ? hash.medium64() : merge(hash.accumulate(), 11, bytes.length * PRIME64_1);
     }
 
-    static Hash128 hash128(byte[] bytes) {
+    public static Hash128 hash128(byte[] bytes) {
         var hash = new Xxh3(bytes);
         if (bytes.length <= 240) {
             return bytes.length <= 8 ? hash.tiny128() : bytes.length <= 16 ? hash.small128() : hash.medium128();

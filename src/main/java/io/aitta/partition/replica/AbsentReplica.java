@@ -21,7 +21,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * request waits until {@link ReplicaHost} starts the replica. Otherwise it is rejected, and the sender may try another
  * node.
  */
-final class AbsentReplica extends AbstractBehavior<Replica.Command> {
+public final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     /** The maximum number of requests waiting for the replica to start. */
     static final int WAITING = 1_000;
 
@@ -37,12 +37,12 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     private final StashBuffer<Replica.Command> waiting;
     private final TimerScheduler<Replica.Command> timers;
 
-    static Behavior<Replica.Command> create(
+    public static Behavior<Replica.Command> create(
             PartitionId id, ReplicaContext replicaContext, Consumer<ActorRef<Replica.Command>> passivate) {
         return create(id, replicaContext, passivate, ReplicaLog::create);
     }
 
-    static Behavior<Replica.Command> create(
+    public static Behavior<Replica.Command> create(
             PartitionId id,
             ReplicaContext replicaContext,
             Consumer<ActorRef<Replica.Command>> passivate,

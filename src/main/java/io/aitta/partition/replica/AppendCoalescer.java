@@ -17,12 +17,12 @@ import java.util.Optional;
  *
  * <p>The result is a message that the primary could have sent itself instead of the last one. Thread-safe.
  */
-final class AppendCoalescer {
+public final class AppendCoalescer {
     /** The group that the log has not taken yet, and that later messages may join; null if there is none. */
     private Group open;
 
     /** Messages of one primary with consecutive entries. They have at most {@link SizeLimits#APPEND} bytes, unless there is only one. */
-    final class Group {
+    public final class Group {
         private final NodeId from;
         private final Append first;
         private final List<Entry> entries = new ArrayList<>();
@@ -41,7 +41,7 @@ final class AppendCoalescer {
         }
 
         /** Returns the merged message. Messages that arrive later begin another group. */
-        Input take() {
+        public Input take() {
             synchronized (AppendCoalescer.this) {
                 if (open == this) {
                     open = null;
@@ -65,7 +65,7 @@ final class AppendCoalescer {
      * @param append has at least one entry
      * @return a new group, which the caller must send to the log; empty if the message has joined an earlier group
      */
-    synchronized Optional<Group> add(NodeId from, Append append) {
+    public synchronized Optional<Group> add(NodeId from, Append append) {
         long bytes = append.entries().stream().mapToLong(Entry::size).sum();
         boolean joins = open != null && open.isContinuedBy(from, append) && open.bytes + bytes <= SizeLimits.APPEND;
         var group = joins ? open : new Group(from, append);

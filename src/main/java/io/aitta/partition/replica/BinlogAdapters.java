@@ -14,8 +14,8 @@ import org.apache.pekko.persistence.typed.SnapshotAdapter;
  * Converts events and checkpoints to bytes on the replica's thread, which owns them, before they are handed to the
  * journal.
  */
-final class BinlogAdapters {
-    static EventAdapter<BinlogEvent, byte[]> events(Corruption corruption) {
+public final class BinlogAdapters {
+    public static EventAdapter<BinlogEvent, byte[]> events(Corruption corruption) {
         return new EventAdapter<>() {
             @Override
             public byte[] toJournal(BinlogEvent event) {
@@ -34,7 +34,7 @@ final class BinlogAdapters {
         };
     }
 
-    static SnapshotAdapter<BinlogState> checkpoints(Corruption corruption) {
+    public static SnapshotAdapter<BinlogState> checkpoints(Corruption corruption) {
         return new SnapshotAdapter<>() {
             @Override
             public Object toJournal(BinlogState state) {

@@ -22,7 +22,7 @@ import java.util.concurrent.CompletionStage;
  * a binary search among the rows of its chunk, and remembers where recent reads ended, so that a reader that continues needs
  * no search. Reads and decoding run on the journal's threads. Thread-safe.
  */
-final class BinlogHistory implements ChangeLog.Source {
+public final class BinlogHistory implements ChangeLog.Source {
     /** The bytes to read at each step of the binary search. */
     private static final int PROBE_BYTES = 16 << 10;
 
@@ -55,7 +55,7 @@ final class BinlogHistory implements ChangeLog.Source {
         this.corruption = corruption;
     }
 
-    static BinlogHistory of(History history, Binlogs binlogs, String persistenceId, Corruption corruption) {
+    public static BinlogHistory of(History history, Binlogs binlogs, String persistenceId, Corruption corruption) {
         return new BinlogHistory(
                 history, (from, to, maxBytes) -> binlogs.read(persistenceId, from, to, maxBytes), corruption);
     }
@@ -71,12 +71,12 @@ final class BinlogHistory implements ChangeLog.Source {
     }
 
     /** Like {@link #read(long, long, long, int)}, for entries of the Raft log. Call it on the thread that owns the log. */
-    CompletionStage<List<Entry>> read(RaftLog log, LogIndex from, LogIndex to, int maxBytes) {
+    public CompletionStage<List<Entry>> read(RaftLog log, LogIndex from, LogIndex to, int maxBytes) {
         return read(from.value() - 1, to.value(), log.termAt(to).value(), maxBytes);
     }
 
     /** All entries of the Raft log from an index on. Call it on the thread that owns the log. */
-    CompletionStage<List<Entry>> readAll(RaftLog log, LogIndex from) {
+    public CompletionStage<List<Entry>> readAll(RaftLog log, LogIndex from) {
         return readAll(from.value() - 1, log.lastIndex().value(), log.lastTerm().value(), new ArrayList<>());
     }
 

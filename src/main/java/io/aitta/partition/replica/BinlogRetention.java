@@ -72,7 +72,7 @@ public class BinlogRetention {
 
     private long budgetBytes() {
         // Version 0 means that the node has no topology yet, which is no reason to remove anything.
-        int version = replicas.clusterVersion;
+        int version = replicas.clusterVersion();
         boolean mayRollBack = version > 0 && !Feature.LONG_BINLOGS.isEnabledAt(version);
         return Math.min(budgetBytes.getAsLong(), mayRollBack ? ROLLBACK_BYTES : Long.MAX_VALUE);
     }
@@ -103,17 +103,17 @@ public class BinlogRetention {
         });
         RetentionPlan.trim(tables.stream().map(Binlog::log).toList(), budget, keepAge, now);
         tables.forEach(binlog -> inputs.put(binlog.replica(), inputOf(binlog)));
-        replicas.retention = report(tables, budget);
+        replicas.setRetention(report(tables, budget));
         return inputs;
     }
 
     private Binlog binlogOf(LocalReplica replica, Input.StoreFlushed flushed) {
-        var history = replica.history;
+        var history = replica.history();
         var readers = new ArrayList<Reader>();
-        replica.laggingPeers.forEach(
+        replica.laggingPeers().forEach(
                 (node, index) -> readers.add(new Reader("the replica on node " + node, index.value())));
-        if (replicas.lastBackupMillis > 0 && !replica.id().equals(PartitionId.META)) {
-            history.indexBeforeTime(replicas.lastBackupMillis)
+        if (replicas.lastBackupMillis() > 0 && !replica.id().equals(PartitionId.META)) {
+            history.indexBeforeTime(replicas.lastBackupMillis())
                     .ifPresent(index -> readers.add(new Reader("the next incremental backup", index)));
         }
         readers.removeIf(reader -> reader.neededAfter() < history.keptAfter());
@@ -137,12 +137,12 @@ public class BinlogRetention {
      * the entries that are sent with it ({@link #snapshotHistoryAfter}). The simulator overrides this method, to get
      * many snapshots.
      */
-    long snapshotTo(LocalReplica replica, long flushed) {
-        if (replica.history.indexBefore(flushed, SMALL_LAG_BYTES) == 0) {
+    protected long snapshotTo(LocalReplica replica, long flushed) {
+        if (replica.history().indexBefore(flushed, SMALL_LAG_BYTES) == 0) {
             return 0;
         }
         try {
-            return replica.history.indexBefore(
+            return replica.history().indexBefore(
                     flushed, SMALL_LAG_BYTES + 2 * replica.store().snapshotBytes());
         } catch (StoreException failure) {
             LOG.warn("The size of {} is not known, so its replicas catch up from the binlog", replica.id(), failure);
@@ -158,7 +158,7 @@ public class BinlogRetention {
      * @param index the log index of the snapshot
      * @param backupMillis when the last backup began, in Unix milliseconds; 0 if there is none
      */
-    static long snapshotHistoryAfter(History history, long index, long snapshotBytes, long backupMillis) {
+    public static long snapshotHistoryAfter(History history, long index, long snapshotBytes, long backupMillis) {
         long forWatches = history.indexBefore(index, SNAPSHOT_HISTORY_BYTES);
         long forBackup =
                 backupMillis > 0 ? history.indexBeforeTime(backupMillis).orElse(index) : index;

@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
  * few reads in flight. If all of them read full messages, a node that returns with a thousand replicas would receive
  * gigabytes at once. Thread-safe.
  */
-final class CatchUpBudget {
+public final class CatchUpBudget {
     /**
      * The bytes that are divided evenly among the partitions that catch up. A partition's part is the size of each of
      * its reads.
@@ -25,7 +25,7 @@ final class CatchUpBudget {
     private final LinkedHashMap<PartitionId, Long> lastReads = new LinkedHashMap<>();
 
     /** Records that a partition begins a binlog read now, and returns the maximum size of that read in bytes. */
-    synchronized int bytesOfRead(PartitionId partition, long nowNanos) {
+    public synchronized int bytesOfRead(PartitionId partition, long nowNanos) {
         lastReads.remove(partition);
         lastReads.put(partition, nowNanos);
         var earliest = lastReads.values().iterator();

@@ -67,7 +67,7 @@ public final class ChangeLog {
     }
 
     /** The entries on disk. */
-    interface Source {
+    public interface Source {
         /** See {@link History#keptAfter}. */
         long keptAfter();
 
@@ -83,7 +83,7 @@ public final class ChangeLog {
 
     private final LogCache.Tail recent;
 
-    ChangeLog(LogCache.Tail recent) {
+    public ChangeLog(LogCache.Tail recent) {
         this.recent = recent;
     }
 
@@ -142,7 +142,7 @@ public final class ChangeLog {
      * The oldest retained entries after {@code after} and up to an apply state, about {@link History#CHUNK_BYTES} of
      * them. They are consecutive. Empty if there are none. Does not block.
      */
-    CompletionStage<List<Entry>> oldestAfter(long after, ApplyStateRecord upTo) {
+    public CompletionStage<List<Entry>> oldestAfter(long after, ApplyStateRecord upTo) {
         var resident =
                 recent.readIfEndsWith(after + 1, upTo.getAppliedIndex(), upTo.getAppliedTerm(), History.CHUNK_BYTES);
         return resident.isEmpty()
@@ -164,7 +164,7 @@ public final class ChangeLog {
     // ---- for the replica's thread -------------------------------------------------------------------------------
 
     /** Clears the cached entries, and makes readers wait until {@link #open} is called. */
-    synchronized void suspend() {
+    public synchronized void suspend() {
         recent.clear();
         if (source.isDone()) {
             source = new CompletableFuture<>();
@@ -172,7 +172,7 @@ public final class ChangeLog {
     }
 
     /** Lets readers use the binlog. Does nothing if it is open already and {@link #suspend} was not called since. */
-    void open(Source binlog) {
+    public void open(Source binlog) {
         source.complete(binlog);
     }
 }

@@ -38,12 +38,12 @@ public class ColdReads {
     }
 
     /** See {@link DiskLatency#withoutWaiting}. */
-    <T> T withoutWaiting(Supplier<T> work) {
+    public <T> T withoutWaiting(Supplier<T> work) {
         return disk.withoutWaiting(work);
     }
 
     /** Returns an executor that runs work on the I/O threads, where it may wait for the disk. */
-    Executor executor(Priority priority) {
+    public Executor executor(Priority priority) {
         return work -> threads.execute(priority, work);
     }
 
@@ -53,7 +53,7 @@ public class ColdReads {
      * @param deadlineNanos no more rows are loaded after this time, by the node's clock
      * @param then runs afterwards on an I/O thread, whether or not the loading has succeeded
      */
-    final void load(LocalReplica replica, List<Trial> trials, Priority priority, long deadlineNanos, Runnable then) {
+    public final void load(LocalReplica replica, List<Trial> trials, Priority priority, long deadlineNanos, Runnable then) {
         loads.increment();
         // One load may use all threads, because it can stand for the reads of many connections.
         new RowLoad(replica, executor(priority), threads.limit(), deadlineNanos, then).start(trials);

@@ -19,7 +19,7 @@ import java.util.TreeSet;
  * <p>The queue only delays a timer of {@link io.aitta.raft.RaftNode}, so neither Raft's safety nor that of the lease
  * depends on it. Thread-safe.
  */
-final class ElectionQueue {
+public final class ElectionQueue {
     /**
      * An election takes three round trips and three fsyncs in a row. If that is 20 ms, the limit allows 1,600 elections a
      * second, which is about what one core can handle.
@@ -46,12 +46,12 @@ final class ElectionQueue {
     private long arrivals;
     private int running;
 
-    Ticket newTicket(PartitionId partition) {
+    public Ticket newTicket(PartitionId partition) {
         return new Ticket(partition.equals(PartitionId.META));
     }
 
     /** The number of elections that are due, but wait for a running election to complete. */
-    synchronized int waiting() {
+    public synchronized int waiting() {
         return waiting.size();
     }
 
@@ -98,7 +98,7 @@ final class ElectionQueue {
     }
 
     /** The place of one replica in the queue. Its methods are called by one thread at a time. */
-    final class Ticket {
+    public final class Ticket {
         private final boolean isUrgent;
         /** Written under the queue's lock. */
         private volatile State state = State.IDLE;
@@ -120,12 +120,12 @@ final class ElectionQueue {
          *     call this method again, or {@link #setRunning}
          * @return whether the election may start now
          */
-        boolean tryStart(int attempts, Runnable onAdmitted) {
+        public boolean tryStart(int attempts, Runnable onAdmitted) {
             return ElectionQueue.this.tryStart(this, attempts, onAdmitted);
         }
 
         /** Whether {@link #tryStart} has queued the election, and the replica has not started it since. */
-        boolean isQueued() {
+        public boolean isQueued() {
             var now = state;
             return now == State.WAITING || now == State.ADMITTED;
         }
@@ -135,7 +135,7 @@ final class ElectionQueue {
          * election counts as running even above {@link ElectionQueue#MAX_RUNNING}, because a late pre-vote response or
          * a primary transfer starts an election without {@link #tryStart}.
          */
-        void setRunning(boolean isRunning) {
+        public void setRunning(boolean isRunning) {
             var next = isRunning ? State.RUNNING : State.IDLE;
             if (state != next) {
                 move(this, next);

@@ -139,7 +139,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private void queueIfDue(LocalReplica replica, long nextMillis, long dueMillis) {
         earliestExpiryMillis = Math.min(earliestExpiryMillis, nextMillis);
-        replica.expiryLagMillis = Math.max(0, partitions.nowMillis() - nextMillis);
+        replica.setExpiryLagMillis(Math.max(0, partitions.nowMillis() - nextMillis));
         if (nextMillis <= dueMillis && !inFlight.contains(replica)) {
             waiting.add(replica);
         }

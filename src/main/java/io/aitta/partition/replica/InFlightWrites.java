@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
  * each write gets a response. Used only by the {@link ReplicaLog} actor, and by its parent {@link Replica} after that
  * actor has terminated.
  */
-final class InFlightWrites {
+public final class InFlightWrites {
     /** A response includes its {@link WriteStages} only if the write took at least this long. */
     private static final long REPORT_THRESHOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 

@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
  * Background work is guaranteed a sixteenth of the threads, so that it cannot starve.
  */
 public final class IoThreads {
-    enum Priority {
+    public enum Priority {
         /** Work that a client is waiting for. */
         REQUEST,
 

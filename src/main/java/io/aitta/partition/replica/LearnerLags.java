@@ -17,7 +17,7 @@ import java.util.function.Function;
  * <p>Commit times are kept only for entries that a learner lacks. If there are too many, adjacent commit times are
  * merged, so a reported lag may be too high by a small fraction.
  */
-final class LearnerLags {
+public final class LearnerLags {
     private static final int MAX_COMMITS = 64;
     private static final long RESOLUTION_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
@@ -36,7 +36,7 @@ final class LearnerLags {
      * @param learners the group's learners; empty unless the replica is primary
      * @param matchOf the index that a learner has acknowledged; empty if that is not known now
      */
-    synchronized void update(
+    public synchronized void update(
             long commitIndex, List<NodeId> learners, Function<NodeId, OptionalLong> matchOf, long now) {
         if (learners.isEmpty() && acknowledged.isEmpty()) {
             return;
@@ -88,7 +88,7 @@ final class LearnerLags {
     }
 
     /** The lag of each learner in milliseconds; 0 if it has every committed entry. */
-    synchronized Map<NodeId, Long> millis(long now) {
+    public synchronized Map<NodeId, Long> millis(long now) {
         var lags = new HashMap<NodeId, Long>();
         acknowledged.forEach((learner, match) -> lags.put(
                 learner,

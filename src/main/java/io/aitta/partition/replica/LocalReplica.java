@@ -92,11 +92,11 @@ public final class LocalReplica {
     private final ChangeLog changes;
     private final WriteLoad load = new WriteLoad();
     private final NodeClock clock;
-    final StallDetector stalls;
+    public final StallDetector stalls;
     final DiskSpaceTracker disks;
     final WorkMemory writeMemory;
     final RemovalHistory removals;
-    final HeapBudget heap;
+    public final HeapBudget heap;
     /**
      * This replica's part of the node's {@link LogCache}. An entry is added to it before the store applies the entry.
      */
@@ -188,6 +188,26 @@ public final class LocalReplica {
         this.readsServed = node.readsServed;
     }
 
+    public History history() {
+        return history;
+    }
+
+    public Map<NodeId, LogIndex> laggingPeers() {
+        return laggingPeers;
+    }
+
+    public ActorRef<ReplicaLog.Command> log() {
+        return log;
+    }
+
+    public void setSnapshotProgress(SnapshotProgress snapshotProgress) {
+        this.snapshotProgress = snapshotProgress;
+    }
+
+    public void setExpiryLagMillis(long expiryLagMillis) {
+        this.expiryLagMillis = expiryLagMillis;
+    }
+
     public PartitionId id() {
         return id;
     }
@@ -220,7 +240,7 @@ public final class LocalReplica {
      * @param snapshotBytes the approximate size of the snapshot's rows
      * @return about {@link History#CHUNK_BYTES} of consecutive entries; empty if no more follow
      */
-    CompletionStage<List<Entry>> historyOfSnapshot(long after, ApplyStateRecord snapshot, long snapshotBytes) {
+    public CompletionStage<List<Entry>> historyOfSnapshot(long after, ApplyStateRecord snapshot, long snapshotBytes) {
         long start = after > 0
                 ? after
                 : BinlogRetention.snapshotHistoryAfter(
@@ -229,7 +249,7 @@ public final class LocalReplica {
     }
 
     /** Sends an input to Raft. The input is dropped if the {@link ReplicaLog} actor has stopped. */
-    void decide(Input input) {
+    public void decide(Input input) {
         log.tell(new ReplicaLog.Decide(input));
     }
 
@@ -266,7 +286,7 @@ public final class LocalReplica {
         return Optional.ofNullable(status);
     }
 
-    boolean isStarting() {
+    public boolean isStarting() {
         return isStarting;
     }
 
@@ -303,7 +323,7 @@ public final class LocalReplica {
     }
 
     /** The monotonic time of this node. */
-    long nowNanos() {
+    public long nowNanos() {
         return clock.nanos();
     }
 
@@ -321,7 +341,7 @@ public final class LocalReplica {
      * These listeners are called when entries were applied, and when the replica stops receiving entries or terminates.
      * They must not block.
      */
-    List<Runnable> progressListeners() {
+    public List<Runnable> progressListeners() {
         return progressListeners;
     }
 
@@ -330,7 +350,7 @@ public final class LocalReplica {
         return appliedListeners;
     }
 
-    void notifyProgress() {
+    public void notifyProgress() {
         node.changes.increment();
         progressListeners.forEach(Runnable::run);
     }
@@ -340,7 +360,7 @@ public final class LocalReplica {
         node.publications.applied(id, entry, isPrimary());
     }
 
-    WritePacer pacer() {
+    public WritePacer pacer() {
         return node.pacer();
     }
 
@@ -417,7 +437,7 @@ public final class LocalReplica {
     }
 
     /** The hash slots that this replica owns according to its store. During a split, the topology may differ. */
-    SlotRange slots() {
+    public SlotRange slots() {
         return SlotRanges.of(store.applyState());
     }
 

@@ -40,11 +40,11 @@ public final class LocalReplicas {
     private final Set<PartitionId> unsure = ConcurrentHashMap.newKeySet();
     private final Queue<Long> primaryTransfers = Queues.synchronizedQueue(EvictingQueue.create(TRANSFERS_KEPT));
     /** Keys read from replicas of this node since it was started. */
-    final LongAdder readsServed = new LongAdder();
+    public final LongAdder readsServed = new LongAdder();
     /** Operations that primaries of this node have appended to their logs since it was started. */
     final LongAdder writesOrdered = new LongAdder();
     /** The bytes of the batches that replicas of this node have applied since it was started. */
-    final LongAdder bytesApplied = new LongAdder();
+    public final LongAdder bytesApplied = new LongAdder();
 
     /** See {@link #changes()}. */
     final LongAdder changes = new LongAdder();
@@ -130,6 +130,30 @@ public final class LocalReplicas {
         corruption.whenFound(cause -> corruptSinceNanos = clock.nanos());
         this.disks = new DiskSpaceTracker(clock::nanos);
         this.stalls = new StallDetector(clock::nanos);
+    }
+
+    public void setQueuedReplays(int queuedReplays) {
+        this.queuedReplays = queuedReplays;
+    }
+
+    public void setAwaitsStarts(boolean awaitsStarts) {
+        this.awaitsStarts = awaitsStarts;
+    }
+
+    public void setOnSlotsChanged(Runnable onSlotsChanged) {
+        this.onSlotsChanged = onSlotsChanged;
+    }
+
+    public int clusterVersion() {
+        return clusterVersion;
+    }
+
+    public long lastBackupMillis() {
+        return lastBackupMillis;
+    }
+
+    public void setRetention(RetentionReport retention) {
+        this.retention = retention;
     }
 
     /** Must be called before the first replica starts. */
@@ -285,7 +309,7 @@ public final class LocalReplicas {
      * Partitions whose replica here is being stopped and removed. A new replica cannot start until that is done.
      * Maintained by {@link ReplicaHost}.
      */
-    Set<PartitionId> leaving() {
+    public Set<PartitionId> leaving() {
         return leaving;
     }
 
@@ -322,7 +346,7 @@ public final class LocalReplicas {
     }
 
     /** Keeps the primaries from popping elements for the blocked clients of a node that may have died. */
-    void tellConnectionLost(NodeId node) {
+    public void tellConnectionLost(NodeId node) {
         for (var replica : replicas.values()) {
             if (replica.status()
                     .filter(status -> status.role() == Status.Role.PRIMARY)

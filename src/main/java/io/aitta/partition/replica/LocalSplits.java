@@ -18,7 +18,7 @@ import java.util.Optional;
  * Compares a node's store with the topology, and decides when a primary splits and when a child may start. It keeps no
  * state, so any later primary or process decides the same. The package documentation describes the protocol.
  */
-record LocalSplits(ReplicaContext node) {
+public record LocalSplits(ReplicaContext node) {
     /** Whether a split has created this replica, and it has applied nothing since. It may have no binlog yet. */
     static boolean isNewChild(ApplyStateRecord applied) {
         return applied.getForkIndex() > 0 && applied.getForkIndex() == applied.getAppliedIndex();
@@ -32,7 +32,7 @@ record LocalSplits(ReplicaContext node) {
     }
 
     /** Whether this node knows the table but not the partition, so that its topology is older than a split. */
-    boolean isUnannounced(PartitionId id) {
+    public boolean isUnannounced(PartitionId id) {
         int known = node.placements().siblingsOf(id).size();
         return known > 0 && id.partition() >= known;
     }
@@ -42,7 +42,7 @@ record LocalSplits(ReplicaContext node) {
      * it. The check is cheap if no split is due. The child also gets the slots of its own future children, and passes
      * them on by later splits.
      */
-    Optional<Split> due(PartitionId id, SlotRange owned) {
+    public Optional<Split> due(PartitionId id, SlotRange owned) {
         return find(id).filter(wanted -> wanted.slots().last() < owned.last())
                 .flatMap(wanted -> node.placements().siblingsOf(id).stream()
                         .filter(child ->
@@ -59,7 +59,7 @@ record LocalSplits(ReplicaContext node) {
      * Whether a replica may start. A replica without data must wait as long as a split of an ancestor on this node may
      * still create its data.
      */
-    boolean mayStart(PartitionId id) {
+    public boolean mayStart(PartitionId id) {
         // Check the oldest ancestor first and the child's own data last, because concurrent splits pass the slots on in
         // that direction.
         boolean isOwnedByAncestor =
@@ -86,7 +86,7 @@ record LocalSplits(ReplicaContext node) {
      * Whether this node's replica is a duplicate, created by a split that was repeated after a forced recovery, while a
      * node with the original child is reachable. See {@link #holdersOfOriginal}.
      */
-    boolean isDuplicate(PartitionId id) {
+    public boolean isDuplicate(PartitionId id) {
         return node.replicas().get(id) == null && holdersOfOriginal(id).stream().anyMatch(node::reaches);
     }
 

@@ -14,7 +14,7 @@ import java.util.TreeMap;
  * read the entries here first, and then in the binlog. When the share is full, the replica that has been idle longest
  * loses its entries, without any work by that replica. Thread-safe.
  */
-final class LogCache {
+public final class LogCache {
     /** The approximate memory that an entry needs here, apart from its data. */
     private static final int ENTRY_OVERHEAD_BYTES = 128;
 
@@ -29,16 +29,16 @@ final class LogCache {
     /** The tails that have entries, the least recently extended first. Guarded by {@code this}. */
     private final Set<Tail> tails = new LinkedHashSet<>();
 
-    LogCache(HeapPool pool) {
+    public LogCache(HeapPool pool) {
         this.pool = pool;
     }
 
-    Tail newTail() {
+    public Tail newTail() {
         return new Tail();
     }
 
     /** The cached entries of one replica. They are consecutive. */
-    final class Tail {
+    public final class Tail {
         // Guarded by the cache.
         private final TreeMap<Long, Entry> entries = new TreeMap<>();
         private final HeapPool.Charge charge = pool.newCharge();
@@ -47,7 +47,7 @@ final class LogCache {
          * Appends an entry, which must directly follow the last cached entry. After {@link #clear}, it may have any
          * index.
          */
-        void add(Entry entry) {
+        public void add(Entry entry) {
             synchronized (LogCache.this) {
                 entries.put(entry.index().value(), entry);
                 charge.set(charge.bytes() + bytesOf(entry));
@@ -82,7 +82,7 @@ final class LogCache {
          * The entries in an inclusive range of indexes: as many as fit into {@code maxBytes}, but at least one. Empty
          * if entry {@code from} is not cached.
          */
-        List<Entry> read(long from, long to, long maxBytes) {
+        public List<Entry> read(long from, long to, long maxBytes) {
             synchronized (LogCache.this) {
                 if (!entries.containsKey(from)) {
                     return List.of();
@@ -100,7 +100,7 @@ final class LogCache {
             }
         }
 
-        void clear() {
+        public void clear() {
             synchronized (LogCache.this) {
                 entries.clear();
                 charge.set(0);

@@ -9,7 +9,7 @@ import io.aitta.common.SizeLimits;
  * exceed the limit, so a write of any size can pass. Three sevenths of the share are reserved for the first mebibyte of each
  * queue, so that large writes and a few stuck partitions cannot block the others. Thread-safe.
  */
-final class QueueMemory {
+public final class QueueMemory {
     private static final int SHORT_QUEUE_BYTES = SizeLimits.MESSAGE;
 
     private final HeapPool all;
@@ -20,18 +20,18 @@ final class QueueMemory {
      */
     private final HeapPool reserve;
 
-    QueueMemory(HeapPool all) {
+    public QueueMemory(HeapPool all) {
         this.all = all;
         this.reserve = new HeapPool(all.limitBytes() / 7 * 3);
     }
 
     /** @param isEssential whether a short queue takes writes even if the share is used up */
-    Account newAccount(boolean isEssential) {
+    public Account newAccount(boolean isEssential) {
         return new Account(isEssential);
     }
 
     /** The memory of one queue. Not thread-safe. */
-    final class Account {
+    public final class Account {
         private final boolean isEssential;
         private final HeapPool.Charge whole = all.newCharge();
         private final HeapPool.Charge reserved = reserve.newCharge();
@@ -41,13 +41,13 @@ final class QueueMemory {
         }
 
         /** Whether the queue may accept a write that brings its total size to {@code queueBytes}. */
-        boolean admits(long queueBytes) {
+        public boolean admits(long queueBytes) {
             return queueBytes <= SHORT_QUEUE_BYTES
                     ? isEssential || !all.isFull() || !reserve.isFull()
                     : all.usedBytes() < all.limitBytes() - reserve.limitBytes();
         }
 
-        void set(long bytes) {
+        public void set(long bytes) {
             whole.set(bytes);
             reserved.set(Math.min(bytes, SHORT_QUEUE_BYTES));
         }

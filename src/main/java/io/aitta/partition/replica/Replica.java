@@ -62,7 +62,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * A request of a client. Its times are by this node's {@link System#nanoTime()}; {@link RequestCodec} converts
      * them.
      */
-    sealed interface Request extends Command {
+    public sealed interface Request extends Command {
         /**
          * When the request arrived at the node that the client sent it to. Time in the network between nodes does not
          * count toward its age.
@@ -163,7 +163,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /** Messages without content. */
-    enum Signal implements Command {
+    public enum Signal implements Command {
         /** Makes Cluster Sharding start the replica. */
         WAKE,
         /** The table was dropped or the replica moved away. Waiting and later requests are forwarded. */
@@ -199,7 +199,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * The result of a read. A read can be repeated, so an overloaded transport may replace this response by a
      * rejection.
      */
-    sealed interface ReadResponse extends Response {}
+    public sealed interface ReadResponse extends Response {}
 
     /**
      * The outcomes of a prefix of a write's operations, at least one. The remaining operations have had no effect.
@@ -243,13 +243,13 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * A request is rejected after it has been forwarded this often. Most hops follow a pause, so that takes at least a
      * quarter of a second.
      */
-    static final int MAX_HOPS = 16;
+    public static final int MAX_HOPS = 16;
     /** How long a retired replica keeps forwarding requests from nodes with a stale topology. */
     private static final Duration LINGER = Duration.ofMillis(200);
 
     /** Creates the actor of the binlog. */
     @FunctionalInterface
-    interface LogFactory {
+    public interface LogFactory {
         Behavior<ReplicaLog.Command> create(
                 PartitionId id, ReplicaContext replicaContext, LocalReplica local, InFlightWrites inFlight);
     }
@@ -268,12 +268,12 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private Term reportedTerm = Term.ZERO;
 
     /** @param passivate asks the shard to send {@link Signal#STOP}, and to buffer later messages to this entity */
-    static Behavior<Command> create(
+    public static Behavior<Command> create(
             PartitionId id, ReplicaContext replicaContext, Consumer<ActorRef<Command>> passivate) {
         return create(id, replicaContext, passivate, ReplicaLog::create);
     }
 
-    static Behavior<Command> create(
+    public static Behavior<Command> create(
             PartitionId id, ReplicaContext replicaContext, Consumer<ActorRef<Command>> passivate, LogFactory logs) {
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers -> new Replica(context, timers, id, replicaContext, passivate, logs)));

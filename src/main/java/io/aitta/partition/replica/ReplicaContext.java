@@ -41,12 +41,12 @@ public record ReplicaContext(
     /** The dispatcher for bulk reads and writes of the store. */
     public static final String BULK_DISPATCHER = "aitta.bulk-dispatcher";
 
-    LocalSplits splits() {
+    public LocalSplits splits() {
         return new LocalSplits(this);
     }
 
     /** Whether {@code node} is a reachable node other than this node. */
-    boolean reaches(NodeId node) {
+    public boolean reaches(NodeId node) {
         return !node.equals(self) && health.isReachable(node);
     }
 

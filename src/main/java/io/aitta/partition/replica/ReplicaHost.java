@@ -89,7 +89,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         return create(replicaContext, () -> entities.start(replicaContext));
     }
 
-    static Behavior<Command> create(ReplicaContext replicaContext, Runnable startEntities) {
+    public static Behavior<Command> create(ReplicaContext replicaContext, Runnable startEntities) {
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers -> new ReplicaHost(context, timers, replicaContext, startEntities)));
     }
@@ -129,7 +129,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         var self = context.getSelf();
         // A replica that has failed is started again.
         replicaContext.replicas().onRemoved(id -> self.tell(Review.INSTANCE));
-        replicaContext.replicas().onSlotsChanged = () -> self.tell(Review.INSTANCE);
+        replicaContext.replicas().setOnSlotsChanged(() -> self.tell(Review.INSTANCE));
         startEntities.run();
         context.getSelf().tell(Review.INSTANCE);
     }
@@ -185,7 +185,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                         .splits()
                         .due(primary.id(), primary.slots())
                         .isPresent())
-                .forEach(primary -> primary.log.tell(ReplicaLog.SplitIfDue.INSTANCE));
+                .forEach(primary -> primary.log().tell(ReplicaLog.SplitIfDue.INSTANCE));
         boolean missing = false;
         boolean awaitsStarts = false;
         queued.clear();
@@ -203,7 +203,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 }
             }
         }
-        replicaContext.replicas().awaitsStarts = awaitsStarts;
+        replicaContext.replicas().setAwaitsStarts(awaitsStarts);
         startQueued();
         for (var id : present()) {
             if (mustBeRemoved(id) && replicaContext.replicas().leaving().add(id)) {
@@ -228,7 +228,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 starting.add(id);
             }
         }
-        replicaContext.replicas().queuedReplays = queued.size();
+        replicaContext.replicas().setQueuedReplays(queued.size());
         if (!queued.isEmpty()) {
             timers.startSingleTimer(StartMore.INSTANCE, START_INTERVAL);
         }

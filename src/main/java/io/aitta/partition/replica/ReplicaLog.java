@@ -57,8 +57,8 @@ import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
  *
  * <p>It stops when the journal or the store fails. Its parent {@link Replica} then handles the failure.
  */
-final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEvent, BinlogState> {
-    sealed interface Command {}
+public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEvent, BinlogState> {
+    public sealed interface Command {}
 
     /** The result of {@link io.aitta.health.ClusterHealth#isConnected} may have changed for the node. */
     record Reachability(NodeId node) implements Command {}
@@ -82,7 +82,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
      * Makes a primary check whether the topology gives its partition fewer slots than it owns, and append a split if
      * so.
      */
-    enum SplitIfDue implements Command {
+    public enum SplitIfDue implements Command {
         INSTANCE
     }
 
@@ -115,14 +115,14 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private record ReadFailed(NodeId peer, LogIndex from, Throwable cause) implements Command {}
 
     /** A fetch of a snapshot has finished. {@code snapshot} is empty if it failed. */
-    record Fetched(ActorRef<SnapshotFetcher.Command> by, Optional<SnapshotFetcher.Snapshot> snapshot)
+    public record Fetched(ActorRef<SnapshotFetcher.Command> by, Optional<SnapshotFetcher.Snapshot> snapshot)
             implements Command {}
 
     /**
      * Asks to persist some of the entries that are sent along with the snapshot being fetched. The fetcher is told when
      * they are durable.
      */
-    record KeepHistory(ActorRef<SnapshotFetcher.Command> by, BinlogEvent.HistoryFetched part) implements Command {}
+    public record KeepHistory(ActorRef<SnapshotFetcher.Command> by, BinlogEvent.HistoryFetched part) implements Command {}
 
     /**
      * The store was flushed after a snapshot was installed.
@@ -179,7 +179,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     private long timerAt = Long.MAX_VALUE;
 
-    static Behavior<Command> create(
+    public static Behavior<Command> create(
             PartitionId id, ReplicaContext replicaContext, LocalReplica local, InFlightWrites inFlight) {
         return create(id, replicaContext, local, inFlight, new Proposer(local, replicaContext.limits()));
     }
@@ -195,11 +195,11 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     /** The persistence id. It has the node's name, because several nodes may share a database. */
-    static String persistenceId(NodeId node, PartitionId partition) {
+    public static String persistenceId(NodeId node, PartitionId partition) {
         return persistenceIdPrefix(node) + partition;
     }
 
-    static String persistenceIdPrefix(NodeId node) {
+    public static String persistenceIdPrefix(NodeId node) {
         return node + "|";
     }
 

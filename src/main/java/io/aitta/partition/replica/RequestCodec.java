@@ -16,10 +16,10 @@ import java.util.List;
 import java.util.Optional;
 
 /** The encoding of requests to replicas. Decoding throws {@link IllegalArgumentException} for an unknown kind. */
-final class RequestCodec {
+public final class RequestCodec {
     private RequestCodec() {}
 
-    static PartitionName encode(PartitionId id) {
+    public static PartitionName encode(PartitionId id) {
         return PartitionName.newBuilder()
                 .setTable(id.table())
                 .setTableEpoch(id.tableEpoch())
@@ -27,7 +27,7 @@ final class RequestCodec {
                 .build();
     }
 
-    static PartitionId decode(PartitionName name) {
+    public static PartitionId decode(PartitionName name) {
         return new PartitionId(name.getTable(), name.getTableEpoch(), name.getPartition());
     }
 

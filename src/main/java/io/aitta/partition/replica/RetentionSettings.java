@@ -30,7 +30,7 @@ public record RetentionSettings(double percent, long bytes, Duration keepAge) {
     private static final Pattern PERCENTAGE = Pattern.compile("([0-9]+(?:\\.[0-9]+)?) *%");
 
     /** @throws io.aitta.config.ConfigException if a setting is invalid */
-    static RetentionSettings read(ConfigSection replication) {
+    public static RetentionSettings read(ConfigSection replication) {
         var keepAge = replication.duration("keep-age", Duration.ofSeconds(1), Duration.ofDays(36_500));
         String size = replication.string(SIZE);
         if (!size.contains("%")) {

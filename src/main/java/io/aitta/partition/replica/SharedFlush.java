@@ -12,7 +12,7 @@ import scala.concurrent.ExecutionContextExecutor;
  * Group commit for the store: one flush serves all replicas that wait for one. Each flush creates a file, so a node that
  * installs thousands of small snapshots must not flush for each of them. A lone request does not wait. Thread-safe.
  */
-final class SharedFlush {
+public final class SharedFlush {
     /** The minimum time from the end of one flush to the beginning of the next. */
     private static final Duration PAUSE = Duration.ofMillis(200);
 
@@ -28,7 +28,7 @@ final class SharedFlush {
      * @return a stage that completes when everything that was applied or installed before this call is durable, and
      *     fails if the flush fails
      */
-    synchronized CompletionStage<Void> request(Store store, ActorSystem<?> system) {
+    public synchronized CompletionStage<Void> request(Store store, ActorSystem<?> system) {
         var result = next == null ? new CompletableFuture<Void>() : next;
         next = result;
         if (!isBusy) {

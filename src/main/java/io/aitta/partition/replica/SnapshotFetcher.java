@@ -35,8 +35,8 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  *
  * <p>The caller must have called {@link SnapshotLimits#beginFetch}; this actor calls {@code endFetch}.
  */
-final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
-    sealed interface Command {}
+public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
+    public sealed interface Command {}
 
     /** @param atNanos when the response reached this node, which excludes its time in the mailbox */
     private record Responded(long correlation, Reply reply, long atNanos) implements Command {}
@@ -45,7 +45,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
      * Sent by {@link ReplicaLog} when the last chunk of entries is durable, so that the fetcher may pass on the next
      * chunk.
      */
-    enum Next implements Command {
+    public enum Next implements Command {
         INSTANCE
     }
 
@@ -60,7 +60,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     }
 
     /** A complete snapshot that is not in use yet. */
-    record Snapshot(ReplicaStore.Staging staging, ApplyStateRecord applyState) {}
+    public record Snapshot(ReplicaStore.Staging staging, ApplyStateRecord applyState) {}
 
     /**
      * The interruptions since the last chunk was written.
@@ -102,7 +102,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     /** Whether the log has received the snapshot, and so must install or discard it. */
     private boolean isDelivered;
 
-    static Behavior<Command> create(
+    public static Behavior<Command> create(
             NodeId source,
             LocalReplica local,
             SnapshotTransport snapshots,
@@ -335,7 +335,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
         outage = null;
         bytes += chunkBytes;
         metrics.snapshotBytesReceived(chunkBytes);
-        local.snapshotProgress = new LocalReplica.SnapshotProgress(bytes, Math.max(bytes, totalBytes));
+        local.setSnapshotProgress(new LocalReplica.SnapshotProgress(bytes, Math.max(bytes, totalBytes)));
     }
 
     // ---- the end ------------------------------------------------------------------------------------------------
@@ -367,7 +367,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     }
 
     private Behavior<Command> onPostStop() {
-        local.snapshotProgress = null;
+        local.setSnapshotProgress(null);
         limits.fetching.nanosAfter(-window.inFlight() * limits.chunkBytes(), local.nowNanos());
         heap.set(0);
         limits.endFetch();

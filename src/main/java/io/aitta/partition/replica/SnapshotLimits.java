@@ -48,7 +48,7 @@ public final class SnapshotLimits {
     private final int chunkBytes;
     private final Duration timeout;
     final Pace sending = new Pace();
-    final Pace fetching = new Pace();
+    public final Pace fetching = new Pace();
     private final Pace comparing = new Pace();
     private final Semaphore fetches;
     /** The number of snapshots that are being sent. */
@@ -70,7 +70,7 @@ public final class SnapshotLimits {
     }
 
     /** For tests with little data and little time. */
-    SnapshotLimits(int maxSnapshots, long bytesPerSecond, int chunkBytes, Duration timeout) {
+    public SnapshotLimits(int maxSnapshots, long bytesPerSecond, int chunkBytes, Duration timeout) {
         this.maxSnapshots = maxSnapshots;
         this.bytesPerSecond = bytesPerSecond;
         this.chunkBytes = chunkBytes;
@@ -174,7 +174,7 @@ public final class SnapshotLimits {
     }
 
     /** Whether no fetch should begin, because one recently ran out of space. */
-    boolean isPaused(long nowNanos) {
+    public boolean isPaused(long nowNanos) {
         Long until = pausedUntilNanos;
         return until != null && nowNanos - until < 0;
     }
@@ -189,11 +189,11 @@ public final class SnapshotLimits {
     }
 
     /** @return false if the maximum number of fetches is in progress; if true, the caller must call {@link #endFetch} later */
-    boolean beginFetch() {
+    public boolean beginFetch() {
         return fetches.tryAcquire();
     }
 
-    void endFetch() {
+    public void endFetch() {
         fetches.release();
     }
 

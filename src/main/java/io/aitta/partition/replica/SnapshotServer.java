@@ -288,7 +288,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private int maxWindow() {
-        return Feature.SNAPSHOT_WINDOW.isEnabledAt(replicas.clusterVersion)
+        return Feature.SNAPSHOT_WINDOW.isEnabledAt(replicas.clusterVersion())
                 ? limits.maxWindow(replicas.heap().limitBytes(HeapShare.SNAPSHOTS))
                 : 0;
     }

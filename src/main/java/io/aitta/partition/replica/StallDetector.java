@@ -72,7 +72,7 @@ public final class StallDetector {
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private volatile Optional<Stall> stall = Optional.empty();
 
-    StallDetector(LongSupplier nanos) {
+    public StallDetector(LongSupplier nanos) {
         this.nanos = nanos;
     }
 
@@ -107,7 +107,7 @@ public final class StallDetector {
     }
 
     /** Makes a call to the store on a thread of the replicas. Such calls must not be nested. */
-    <T> T watch(Supplier<T> call) {
+    public <T> T watch(Supplier<T> call) {
         inStore.put(Thread.currentThread(), new Call(nanos.getAsLong()));
         try {
             return call.get();
@@ -131,7 +131,7 @@ public final class StallDetector {
         return Optional.of(new Stall(reason, isStore));
     }
 
-    void publish(Optional<Stall> found) {
+    public void publish(Optional<Stall> found) {
         if (!found.equals(stall)) {
             stall = found;
             listeners.forEach(Runnable::run);

@@ -43,11 +43,11 @@ public final class WriteLoad {
     private long writes;
     private long sampledPeriod = Long.MIN_VALUE;
 
-    synchronized void worked(long nanos) {
+    public synchronized void worked(long nanos) {
         busyNanos += nanos;
     }
 
-    synchronized void evaluated(List<byte[]> operations, long beginNanos, long endNanos) {
+    public synchronized void evaluated(List<byte[]> operations, long beginNanos, long endNanos) {
         busyNanos += endNanos - beginNanos;
         writes += operations.size();
         if (endNanos / SAMPLE_NANOS != sampledPeriod && !operations.isEmpty()) {

@@ -45,12 +45,12 @@ public final class WritePacer {
     }
 
     /** @param backlog see {@link Store#backlog} */
-    void setBacklog(double backlog) {
+    public void setBacklog(double backlog) {
         this.backlog = backlog;
     }
 
     /** How long the next batch must wait. Zero or negative means no delay. */
-    long delayNanos(long nowNanos) {
+    public long delayNanos(long nowNanos) {
         if (backlog == 0) {
             return 0;
         }
@@ -63,7 +63,7 @@ public final class WritePacer {
      * Delays the next batch by the time that these bytes take at the current rate. Called for a log entry that a
      * primary has proposed, or for a chunk of a snapshot.
      */
-    void proposed(int bytes, long nowNanos) {
+    public void proposed(int bytes, long nowNanos) {
         double now = backlog;
         if (now > 0) {
             double bytesPerSecond = FASTEST * Math.pow(SLOWEST / FASTEST, now);

@@ -15,7 +15,7 @@ import java.util.OptionalLong;
  * <p>Throttling stops {@link #DURATION} after the orchestrator last asked for it, when the term ends, or when the node
  * is no longer a learner. All times are on one monotonic clock. Thread-safe.
  */
-final class WriteThrottle {
+public final class WriteThrottle {
     static final Duration DURATION = Duration.ofSeconds(3);
     static final Duration MAX_GAP = Duration.ofMillis(50);
     /** The interval between two checks of the learner's lag. */
@@ -43,7 +43,7 @@ final class WriteThrottle {
     private long nextBatchAtNanos;
 
     /** Starts or extends the throttling. Does nothing unless this replica is primary and the node is its learner. */
-    synchronized void startOrExtend(NodeId node, Status status, long nowNanos) {
+    public synchronized void startOrExtend(NodeId node, Status status, long nowNanos) {
         if (status.role() != Status.Role.PRIMARY || !status.membership().isLearner(node)) {
             return;
         }
@@ -59,7 +59,7 @@ final class WriteThrottle {
     }
 
     /** The learner for which writes are slowed down now. */
-    Optional<NodeId> learner(Optional<Status> status, long nowNanos) {
+    public Optional<NodeId> learner(Optional<Status> status, long nowNanos) {
         return learner.isEmpty() ? learner : learnerOf(status, nowNanos);
     }
 
@@ -82,7 +82,7 @@ final class WriteThrottle {
      * @param lag number of entries that the learner lacks; empty if it is not known, for example while the learner
      *     fetches a snapshot
      */
-    synchronized void onLag(OptionalLong lag, long nowNanos) {
+    public synchronized void onLag(OptionalLong lag, long nowNanos) {
         if (learner.isEmpty() || nowNanos - checkAtNanos < 0) {
             return;
         }
@@ -96,7 +96,7 @@ final class WriteThrottle {
     }
 
     /** The earliest time for the next batch. */
-    synchronized long nextBatchAtNanos(long nowNanos) {
+    public synchronized long nextBatchAtNanos(long nowNanos) {
         return learner.isEmpty() ? nowNanos : nextBatchAtNanos;
     }
 
@@ -106,7 +106,7 @@ final class WriteThrottle {
      * @param waiting the number of queued operations
      * @param fitting the limit that applies without throttling
      */
-    synchronized int mostOperations(int waiting, int fitting) {
+    public synchronized int mostOperations(int waiting, int fitting) {
         if (learner.isEmpty()) {
             return fitting;
         }
@@ -115,7 +115,7 @@ final class WriteThrottle {
         return Math.min(fitting, Math.max(least, (int) (fitting * (1 - pressure))));
     }
 
-    synchronized void onBatchProposed(long nowNanos) {
+    public synchronized void onBatchProposed(long nowNanos) {
         nextBatchAtNanos = nowNanos + (long) (pressure * MAX_GAP.toNanos());
     }
 }

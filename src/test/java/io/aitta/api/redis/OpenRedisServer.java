@@ -27,16 +27,16 @@ import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorSystem;
 
 /** A real port with partitions in memory behind it. */
-final class OpenRedisServer implements AutoCloseable {
+public final class OpenRedisServer implements AutoCloseable {
     static final LimitSettings LIMITS = new LimitSettings(1024, 524_288, 10_000, 8 << 20, 256, 64 << 20, 16, 16, 64);
 
-    final FakePartitions partitions = new FakePartitions();
-    final FakeTopology topology = new FakeTopology();
-    final FakeChanges changes = new FakeChanges(topology);
+    public final FakePartitions partitions = new FakePartitions();
+    public final FakeTopology topology = new FakeTopology();
+    public final FakeChanges changes = new FakeChanges(topology);
     final Metrics metrics = new Metrics(
             new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000), Tracing.off(), "test");
     final ActorSystem<?> system = OpenServer.newSystem();
-    final PubSub pubSub = PubSub.start(
+    public final PubSub pubSub = PubSub.start(
             system,
             new FakeTransport(new NodeId("n1"), 1),
             FakeHealth.where(node -> true),
@@ -45,7 +45,7 @@ final class OpenRedisServer implements AutoCloseable {
             partition -> false);
     final RedisServer server;
 
-    OpenRedisServer(Topology first, PortSecurity protection, int connections) {
+    public OpenRedisServer(Topology first, PortSecurity protection, int connections) {
         this(first, protection, connections, Duration.ofMinutes(2));
     }
 
@@ -66,7 +66,7 @@ final class OpenRedisServer implements AutoCloseable {
                 authenticationTimeout);
     }
 
-    OpenRedisServer(
+    public OpenRedisServer(
             Topology first,
             PortSecurity protection,
             RedisSettings settings,
@@ -97,11 +97,11 @@ final class OpenRedisServer implements AutoCloseable {
                 .join();
     }
 
-    RespClient client() {
+    public RespClient client() {
         return new RespClient(server.address());
     }
 
-    RespClient sentinelClient() {
+    public RespClient sentinelClient() {
         return new RespClient(server.sentinelAddress().orElseThrow());
     }
 

@@ -10,13 +10,13 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Gives each test connections to a table of its own, on a real node. */
-abstract class RedisNodeFixture {
+public abstract class RedisNodeFixture {
     @RegisterExtension
-    static final AittaExtension aitta = AittaExtension.inProcess().shared();
+    public static final AittaExtension aitta = AittaExtension.inProcess().shared();
 
     private final List<RespClient> opened = new ArrayList<>();
-    String table;
-    RespClient client;
+    protected String table;
+    protected RespClient client;
 
     @BeforeEach
     void createTable() {
@@ -29,7 +29,7 @@ abstract class RedisNodeFixture {
         opened.forEach(RespClient::close);
     }
 
-    RespClient connect() {
+    protected RespClient connect() {
         var connection = new RespClient(aitta.redisAddress());
         opened.add(connection);
         assertThat(connection.call("SELECT", table)).isEqualTo("OK");
@@ -37,12 +37,12 @@ abstract class RedisNodeFixture {
     }
 
     /** Sends inline commands in one packet. */
-    static RespClient send(RespClient to, String... commands) {
+    public static RespClient send(RespClient to, String... commands) {
         to.write(String.join("\r\n", commands) + "\r\n");
         return to;
     }
 
-    static void expect(RespClient from, String... replies) {
+    public static void expect(RespClient from, String... replies) {
         for (String reply : replies) {
             assertThat(String.valueOf(from.reply())).isEqualTo(reply);
         }

@@ -24,7 +24,7 @@ public final class Assignments implements Placements {
     final Set<PartitionId> gone = ConcurrentHashMap.newKeySet();
 
     /** The primary of each partition, if one was reported. */
-    final Map<PartitionId, NodeId> primaries = new ConcurrentHashMap<>();
+    public final Map<PartitionId, NodeId> primaries = new ConcurrentHashMap<>();
 
     /** Whether nodes know which replicas they hold. */
     volatile boolean known = true;

@@ -56,7 +56,7 @@ class ColdReadsTest extends LiveGroup {
         node.replicas.setClusterVersion(Release.CURRENT.maxVersion());
         coldReads = new ColdReads(Planted.slowDisk(node.store), 128) {
             @Override
-            Executor executor(IoThreads.Priority priority) {
+            public Executor executor(IoThreads.Priority priority) {
                 return ioTasks::add;
             }
         };

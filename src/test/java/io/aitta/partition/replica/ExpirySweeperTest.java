@@ -99,7 +99,7 @@ class ExpirySweeperTest {
     void anIdleNodeRemovesKeysAlthoughEverySearchMissesTheCaches() {
         replicas.setColdReads(new ColdReads(new DiskLatency(), 1) {
             @Override
-            <T> T withoutWaiting(Supplier<T> work) {
+            public <T> T withoutWaiting(Supplier<T> work) {
                 throw new RowReader.NotCached();
             }
         });

@@ -10,23 +10,23 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The base of tests with the replicas of one partition on {@link LiveNode}s. */
-abstract class LiveGroup {
-    static final PartitionId P = new PartitionId("p", 3, 0);
+public abstract class LiveGroup {
+    public static final PartitionId P = new PartitionId("p", 3, 0);
 
     @TempDir
-    Path dir;
+    protected Path dir;
 
-    final Assignments assignments = new Assignments();
-    final List<LiveNode> nodes = new ArrayList<>();
+    protected final Assignments assignments = new Assignments();
+    protected final List<LiveNode> nodes = new ArrayList<>();
 
-    LiveNode node(String name, Path data) {
+    protected LiveNode node(String name, Path data) {
         var node = new LiveNode(name, data, assignments, nodes.isEmpty() ? null : nodes.get(0));
         nodes.add(node);
         return node;
     }
 
     /** Starts nodes that know each other, each with a replica of {@link #P}. */
-    void start(NodeId... ids) {
+    protected void start(NodeId... ids) {
         assignments.found(P, ids);
         for (var id : ids) {
             node(id.value(), dir.resolve(id.value()));
@@ -43,7 +43,7 @@ abstract class LiveGroup {
         nodes.get(0).await("there is a primary", () -> primary().isPresent());
     }
 
-    Optional<LiveNode> primary() {
+    protected Optional<LiveNode> primary() {
         return nodes.stream().filter(node -> node.isPrimary(P)).findFirst();
     }
 

@@ -55,7 +55,7 @@ public final class LiveNode implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long MILLI = 1_000_000;
 
-    final NodeId id;
+    public final NodeId id;
     /** The error of this node's wall clock. */
     volatile long clockErrorMillis;
 
@@ -63,12 +63,12 @@ public final class LiveNode implements AutoCloseable {
             new LocalReplicas(new NodeClock(() -> System.currentTimeMillis() + clockErrorMillis, System::nanoTime));
     public final HealthMonitor health;
     private final LiveHealth peers;
-    final ActorTestKit kit;
+    public final ActorTestKit kit;
     private final Address address;
     final DataTransport data;
-    final Journal journal;
+    public final Journal journal;
     public final Metrics metrics;
-    final Store store;
+    public final Store store;
     public final PartitionRouter router;
     public final NodeAgentClient agents;
     final ActorRef<ReplicaHost.Command> host;
@@ -76,7 +76,7 @@ public final class LiveNode implements AutoCloseable {
     /** Also gets the responses from other nodes. */
     private volatile Requester observer = response -> {};
 
-    final ReplicaContext replicaContext;
+    public final ReplicaContext replicaContext;
 
     /** @param seed a node of the cluster to join; null to start a new cluster */
     public LiveNode(String name, Path dir, Assignments placements, LiveNode seed) {
@@ -198,7 +198,7 @@ public final class LiveNode implements AutoCloseable {
         write(partition, Operations.set(ByteString.copyFromUtf8(key), ByteString.copyFrom(value), null));
     }
 
-    void write(PartitionId partition, byte[] operation) {
+    public void write(PartitionId partition, byte[] operation) {
         var response = router.write(partition, operation, Acknowledgement.QUORUM, deadline())
                 .toCompletableFuture()
                 .orTimeout(30, TimeUnit.SECONDS)

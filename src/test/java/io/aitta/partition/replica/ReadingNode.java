@@ -24,9 +24,9 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 public final class ReadingNode {
     public final LocalReplicas replicas = new LocalReplicas();
     public final PartitionRouter router;
-    final Requester responses;
+    public final Requester responses;
     /** Runs when the replica asks its log to renew the lease. */
-    volatile Runnable onLeaseRequest = () -> {};
+    public volatile Runnable onLeaseRequest = () -> {};
 
     private final ActorTestKit kit;
     private final PartitionId partition;

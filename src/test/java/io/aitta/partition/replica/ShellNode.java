@@ -273,7 +273,7 @@ final class ShellNode {
             long little = world.planted == ShellBug.PURGES_BEFORE_WRITE_BACK ? 0 : 1 << 20;
             return new BinlogRetention(replicas, () -> prefersLog ? 64 << 20 : little, Duration.ofDays(30)) {
                 @Override
-                long snapshotTo(LocalReplica replica, long flushed) {
+                protected long snapshotTo(LocalReplica replica, long flushed) {
                     return prefersLog ? 0 : replica.history.indexBefore(flushed, 1 << 10);
                 }
             };

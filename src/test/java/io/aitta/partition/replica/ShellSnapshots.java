@@ -16,7 +16,7 @@ import java.util.Map;
  * Checks that each installed snapshot of a {@link ShellWorld} has exactly the rows that its source had at its index.
  * Comparing the replicas at the end would not show that, because later entries overwrite the rows that differ.
  */
-final class ShellSnapshots {
+public final class ShellSnapshots {
     private record Point(PartitionId partition, long index, long term) {
         static Point of(PartitionId partition, ApplyStateRecord state) {
             return new Point(partition, state.getAppliedIndex(), state.getAppliedTerm());
@@ -82,7 +82,7 @@ final class ShellSnapshots {
         });
     }
 
-    static String digestOf(ReplicaStore replica) {
+    public static String digestOf(ReplicaStore replica) {
         var digest = new ContentDigest();
         try (var view = replica.view()) {
             boolean more = true;

@@ -22,7 +22,7 @@ final class SimulatedColdReads extends ColdReads {
 
     /** The miss comes last, so that a write has the most to undo. A replica that may not serve a read reads no rows. */
     @Override
-    <T> T withoutWaiting(Supplier<T> work) {
+    public <T> T withoutWaiting(Supplier<T> work) {
         T result = work.get();
         if (!Optional.empty().equals(result) && world.random.nextInt(6) == 0) {
             throw new RowReader.NotCached();
@@ -31,7 +31,7 @@ final class SimulatedColdReads extends ColdReads {
     }
 
     @Override
-    Executor executor(IoThreads.Priority priority) {
+    public Executor executor(IoThreads.Priority priority) {
         return work -> {
             long longest = world.isQuiet() || world.random.nextInt(50) > 0 ? 2 * MILLI : 300 * MILLI;
             world.time.after(world.random.nextLong(longest), () -> process.execute(work));

@@ -19,20 +19,20 @@ import java.util.stream.Stream;
  *
  * @param manifests the manifests of all backups in a repository, by ascending backup number
  */
-record BackupChain(List<Manifest> manifests) {
+public record BackupChain(List<Manifest> manifests) {
     /** One link of a chain: a partition's file, with the table and the directory of the backup that it belongs to. */
-    record Link(String directory, TableBackup table, PartitionFile file) {
+    public record Link(String directory, TableBackup table, PartitionFile file) {
         int number() {
             return BackupRepository.numberOf(directory);
         }
 
         /** The name of one of the file's segments in the repository. */
-        String name(Segment segment) {
+        public String name(Segment segment) {
             return Manifest.fileName(directory, table.name(), table.epoch(), file.partition(), segment.number());
         }
     }
 
-    BackupChain {
+    public BackupChain {
         manifests = List.copyOf(manifests);
     }
 
@@ -42,7 +42,7 @@ record BackupChain(List<Manifest> manifests) {
      *
      * @throws Corrupt if a file is missing
      */
-    List<Link> of(Link last) {
+    public List<Link> of(Link last) {
         var links = new ArrayList<>(List.of(last));
         var link = last;
         while (!link.file().holdsAllData()) {
@@ -70,7 +70,7 @@ record BackupChain(List<Manifest> manifests) {
      *
      * @throws BackupException if the backups do not have this state
      */
-    List<Link> until(Manifest manifest, TableBackup table, PartitionFile file, long untilMillis) {
+    public List<Link> until(Manifest manifest, TableBackup table, PartitionFile file, long untilMillis) {
         var links = of(new Link(manifest.directory(), table, file));
         while (links.get(0).file().timestampMillis() > untilMillis) {
             // The chain's full backup was made after the wanted time, so the chain of an older backup is needed.
@@ -96,7 +96,7 @@ record BackupChain(List<Manifest> manifests) {
     }
 
     /** Returns the oldest backup that has all changes up to a given time. */
-    Manifest until(long untilMillis) {
+    public Manifest until(long untilMillis) {
         Manifest newest = manifests.get(manifests.size() - 1);
         return manifests.stream()
                 .filter(manifest -> manifest.startedMillis() >= untilMillis)
@@ -134,7 +134,7 @@ record BackupChain(List<Manifest> manifests) {
      * Returns whether an event must be applied. A full backup is applied completely, later changes only up to the given
      * time.
      */
-    static boolean isWithin(Link link, long eventMillis, long untilMillis) {
+    public static boolean isWithin(Link link, long eventMillis, long untilMillis) {
         return link.file().holdsAllData() || eventMillis <= untilMillis;
     }
 }

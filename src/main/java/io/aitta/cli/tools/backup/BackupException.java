@@ -8,7 +8,7 @@ public class BackupException extends RuntimeException {
         super(sentence);
     }
 
-    BackupException(String sentence, Throwable cause) {
+    public BackupException(String sentence, Throwable cause) {
         super(sentence, cause);
     }
 
@@ -25,7 +25,7 @@ public class BackupException extends RuntimeException {
     public static final class Corrupt extends BackupException {
         private static final long serialVersionUID = 1L;
 
-        Corrupt(String sentence) {
+        public Corrupt(String sentence) {
             super(sentence);
         }
 

@@ -32,11 +32,11 @@ import java.util.regex.Pattern;
  * <p>There is no manifest: a batch counts once its file exists. Only one writer can create the file with the next
  * number, so two writers cannot fork the log.
  */
-final class BackupLog {
+public final class BackupLog {
     static final String DIRECTORY = "log";
 
     /** The times in the log and in a manifest may come from different nodes. This much skew is tolerated. */
-    static final long CLOCK_SKEW_MILLIS = 60_000;
+    public static final long CLOCK_SKEW_MILLIS = 60_000;
 
     private static final String TAIL = DIRECTORY + "/tail";
     private static final String MERGED = DIRECTORY + "/merged";
@@ -58,14 +58,14 @@ final class BackupLog {
      *
      * @param merged the merged files, by the number of their first batch
      */
-    record Listing(NavigableSet<Long> tail, NavigableMap<Long, Merged> merged) {
+    public record Listing(NavigableSet<Long> tail, NavigableMap<Long, Merged> merged) {
         /** The number of the oldest batch; {@link Long#MAX_VALUE} if there is none. */
         long first() {
             return firstAfter(0);
         }
 
         /** The number of the newest batch; 0 if there is none. */
-        long last() {
+        public long last() {
             return lastBefore(Long.MAX_VALUE);
         }
 
@@ -125,8 +125,8 @@ final class BackupLog {
      * @param newest the header of the newest batch that can be read
      * @param ofGroup the header of the first batch of that batch's group, which has the checkpoint
      */
-    record Head(Listing listing, Header ofGroup, Header newest) {
-        LogBatch.Checkpoint checkpoint() {
+    public record Head(Listing listing, Header ofGroup, Header newest) {
+        public LogBatch.Checkpoint checkpoint() {
             return ofGroup.checkpoint().orElseThrow();
         }
 
@@ -138,7 +138,7 @@ final class BackupLog {
                     : listing.mergedWith(first).map(Merged::fromMillis).orElse(0L);
         }
 
-        long startOf(long millis) {
+        public long startOf(long millis) {
             return listing.startOf(millis, newest);
         }
     }
@@ -153,7 +153,7 @@ final class BackupLog {
         return String.format(Locale.ROOT, "%s/%012d", TAIL, sequence);
     }
 
-    Listing list() throws IOException {
+    public Listing list() throws IOException {
         // The tail is listed first, so a batch that is merged meanwhile is in at least one of the lists.
         var tail = new TreeSet<Long>();
         storage.list(TAIL).stream()
@@ -176,7 +176,7 @@ final class BackupLog {
      * @return empty if there is no log
      * @throws Corrupt if no batch can be read
      */
-    Optional<Head> head(Listing listing) throws IOException {
+    public Optional<Head> head(Listing listing) throws IOException {
         long sequence = listing.last();
         while (sequence > 0) {
             try {
@@ -200,7 +200,7 @@ final class BackupLog {
     }
 
     /** Returns a reader for the batches from number {@code from} to the last one in the listing. */
-    Reader read(Listing listing, long from) {
+    public Reader read(Listing listing, long from) {
         return new Reader(listing, from, listing.last());
     }
 
@@ -279,7 +279,7 @@ final class BackupLog {
     }
 
     /** Reads consecutive batches, also while they are being merged. Not thread-safe. */
-    final class Reader implements Closeable {
+    public final class Reader implements Closeable {
         private final long last;
         private Listing listing;
         private long next;
@@ -298,7 +298,7 @@ final class BackupLog {
          *
          * @throws Corrupt if the batch is missing or corrupt. The next call continues with the next file
          */
-        LogBatch next() throws IOException {
+        public LogBatch next() throws IOException {
             try {
                 return next > last ? null : readWhereverItIs();
             } catch (Corrupt corrupt) {

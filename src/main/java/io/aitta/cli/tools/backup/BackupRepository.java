@@ -116,11 +116,11 @@ public final class BackupRepository implements Closeable {
         return storage.locate("");
     }
 
-    BackupStorage storage() {
+    public BackupStorage storage() {
         return storage;
     }
 
-    BackupLog log() {
+    public BackupLog log() {
         return new BackupLog(storage);
     }
 

@@ -22,7 +22,7 @@ import java.util.zip.CRC32C;
  * Reads one segment, record by record. It verifies the checksum of each record before returning it, and at the
  * end that the file is complete. It throws {@link Corrupt} if anything is wrong. Not thread-safe.
  */
-final class ChunkReader implements AutoCloseable {
+public final class ChunkReader implements AutoCloseable {
     /** The maximum record size. A typical record holds about 256 KiB, or one log entry. */
     private static final int MAX_RECORD_BYTES = SizeLimits.ENTRY;
 
@@ -71,7 +71,7 @@ final class ChunkReader implements AutoCloseable {
     }
 
     /** @throws Corrupt if the file belongs to another partition or backup */
-    static ChunkReader open(BackupStorage storage, Link link, Segment segment) throws IOException {
+    public static ChunkReader open(BackupStorage storage, Link link, Segment segment) throws IOException {
         var reader = new ChunkReader(storage, link.name(segment));
         PartitionFile expected = link.file();
         boolean isFirst = segment.equals(expected.segments().get(0));
@@ -93,7 +93,7 @@ final class ChunkReader implements AutoCloseable {
      * @param progress receives the number of bytes after each read
      * @throws Corrupt if a segment does not match the manifest
      */
-    static void verify(BackupStorage storage, Link link, LongConsumer progress) throws IOException {
+    public static void verify(BackupStorage storage, Link link, LongConsumer progress) throws IOException {
         for (Segment segment : link.file().segments()) {
             if (!isUnchanged(storage, link.name(segment), segment, progress)) {
                 try (var reader = open(storage, link, segment)) {
@@ -121,12 +121,12 @@ final class ChunkReader implements AutoCloseable {
     }
 
     /** The number of bytes of the file that were read so far. */
-    long position() {
+    public long position() {
         return at;
     }
 
     /** Returns the next batch of events, which may be empty; null at the end of the file. */
-    List<Event> next() throws IOException {
+    public List<Event> next() throws IOException {
         if (end != null) {
             return null;
         }

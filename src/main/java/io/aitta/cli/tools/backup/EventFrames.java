@@ -10,10 +10,10 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /** Encodes changes as frames. A frame is its length (4 bytes, big-endian) and a compressed {@link BackupEvents}. */
-final class EventFrames {
+public final class EventFrames {
     private EventFrames() {}
 
-    static byte[] encode(BackupEvents events) throws IOException {
+    public static byte[] encode(BackupEvents events) throws IOException {
         byte[] payload = BackupFormat.SEGMENTED.compress(events.toByteArray());
         return ByteBuffer.allocate(Integer.BYTES + payload.length)
                 .putInt(payload.length)
@@ -22,7 +22,7 @@ final class EventFrames {
     }
 
     /** Returns the changes of the next frame; null at the end of the stream. */
-    static List<Event> read(InputStream in) throws IOException {
+    public static List<Event> read(InputStream in) throws IOException {
         byte[] length = in.readNBytes(Integer.BYTES);
         if (length.length == 0) {
             return null;

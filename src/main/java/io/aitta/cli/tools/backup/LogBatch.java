@@ -26,12 +26,12 @@ import java.util.zip.CRC32C;
  *   the body: the {@link EventFrames} of each stream
  * </pre>
  */
-final class LogBatch {
+public final class LogBatch {
     private static final byte[] MAGIC = "AITTALG1".getBytes(StandardCharsets.US_ASCII);
     private static final int PREFIX_BYTES = MAGIC.length + 4 * Integer.BYTES;
 
     /** A position in the binlog of a partition. The term only serves to notice a forced recovery. */
-    record Position(long index, long term) {}
+    public record Position(long index, long term) {}
 
     /**
      * A table that the log follows.
@@ -41,8 +41,8 @@ final class LogBatch {
      * @param positions by partition, the binlog position after which its changes continue. Empty until the table has
      *     been read successfully once
      */
-    record LoggedTable(TableBackup definition, long attachedIn, Map<Integer, Position> positions) {
-        String name() {
+    public record LoggedTable(TableBackup definition, long attachedIn, Map<Integer, Position> positions) {
+        public String name() {
             return definition.name();
         }
     }
@@ -60,7 +60,7 @@ final class LogBatch {
      * @param gaps the gaps of the log, in the order in which they were found. The first one is the time before the log
      *     began
      */
-    record Checkpoint(String clusterId, Scope scope, List<Gap> gaps) {}
+    public record Checkpoint(String clusterId, Scope scope, List<Gap> gaps) {}
 
     /**
      * The changes of one partition in a batch.
@@ -69,7 +69,7 @@ final class LogBatch {
      *     continues
      * @param bytes the size of the changes in the body
      */
-    record Stream(String table, int partition, Position end, Map<Integer, Long> splits, int bytes) {}
+    public record Stream(String table, int partition, Position end, Map<Integer, Long> splits, int bytes) {}
 
     /**
      * Describes a batch. To keep it small, it only has what has changed since the previous batch. The first batch of a
@@ -87,7 +87,7 @@ final class LogBatch {
      * @param tables all tables, with their binlog positions before this batch; empty if they follow from the previous
      *     batch
      */
-    record Header(
+    public record Header(
             long sequence,
             long group,
             long groupMillis,
@@ -100,12 +100,12 @@ final class LogBatch {
             Optional<ClusterData> clusterData,
             List<Stream> streams) {
         /** The time before which the log has every write to a table. */
-        long completeUntil(String table) {
+        public long completeUntil(String table) {
             return behind.getOrDefault(table, readMillis);
         }
 
         /** The time before which the log has every write to the tables in a scope. */
-        long completeUntil(Scope scope) {
+        public long completeUntil(Scope scope) {
             return behind.keySet().stream()
                     .filter(scope::includes)
                     .mapToLong(behind::get)
@@ -115,7 +115,7 @@ final class LogBatch {
 
     /** Receives consecutive changes of one partition. */
     @FunctionalInterface
-    interface Changes {
+    public interface Changes {
         void accept(Stream stream, List<Event> changes) throws IOException;
     }
 
@@ -197,7 +197,7 @@ final class LogBatch {
         return (int) crc.getValue();
     }
 
-    Header header() {
+    public Header header() {
         return header;
     }
 
@@ -207,7 +207,7 @@ final class LogBatch {
     }
 
     /** Decodes the changes of the tables in a scope. */
-    void forEach(Scope scope, Changes receiver) throws IOException {
+    public void forEach(Scope scope, Changes receiver) throws IOException {
         int offset = 0;
         for (Stream stream : header.streams()) {
             if (scope.includes(stream.table())) {

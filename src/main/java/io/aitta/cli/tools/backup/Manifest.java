@@ -50,11 +50,11 @@ public record Manifest(
             return new Scope(Optional.of(table), true);
         }
 
-        boolean covers(Scope other) {
+        public boolean covers(Scope other) {
             return (table.isEmpty() || table.equals(other.table)) && (!tablesOnly || other.tablesOnly);
         }
 
-        boolean includes(String name) {
+        public boolean includes(String name) {
             return table.map(name::equals).orElse(true);
         }
     }
@@ -82,7 +82,7 @@ public record Manifest(
      * The earliest time that can be restored from this backup, in Unix milliseconds. The backup contains no write from
      * after this time.
      */
-    long restorableFromMillis() {
+    public long restorableFromMillis() {
         return tables.stream()
                 .flatMap(table -> table.files().stream())
                 .mapToLong(PartitionFile::timestampMillis)
@@ -101,7 +101,7 @@ public record Manifest(
     /**
      * Returns the table with this name that was created in this topology epoch; empty if the backup does not have it.
      */
-    Optional<TableBackup> table(String name, long epoch) {
+    public Optional<TableBackup> table(String name, long epoch) {
         return tables.stream()
                 .filter(table -> table.name().equals(name) && table.epoch() == epoch)
                 .findFirst();
@@ -156,13 +156,13 @@ public record Manifest(
             return files.size();
         }
 
-        boolean hasAllSlots() {
+        public boolean hasAllSlots() {
             return new SlotMap(files.stream().collect(Collectors.toMap(PartitionFile::partition, PartitionFile::slots)))
                     .isComplete();
         }
 
         /** Returns a copy without the table's value size limit. */
-        TableBackup withoutMaxValueBytes() {
+        public TableBackup withoutMaxValueBytes() {
             var unlimited = options.toBuilder().setMaxValueBytes(0).build();
             return new TableBackup(name, epoch, sharded, replicas, learners, unlimited, files);
         }

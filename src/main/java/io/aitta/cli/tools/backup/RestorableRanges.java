@@ -48,7 +48,7 @@ public record RestorableRanges(
                 .map(head -> of(head, catalog, wanted));
     }
 
-    static RestorableRanges of(Head head, Catalog catalog, Scope wanted) {
+    public static RestorableRanges of(Head head, Catalog catalog, Scope wanted) {
         var backups = basesOf(head, catalog);
         var gaps = head.checkpoint().gaps().stream()
                 .filter(gap -> gap.tables().isEmpty() || gap.tables().stream().anyMatch(wanted::includes))
@@ -70,7 +70,7 @@ public record RestorableRanges(
     }
 
     /** The backups from which a restore can continue with the log, the oldest first. */
-    static List<Manifest> basesOf(Head head, Catalog catalog) {
+    public static List<Manifest> basesOf(Head head, Catalog catalog) {
         return catalog.manifests().stream()
                 .filter(backup -> backup.scope().equals(head.checkpoint().scope()))
                 .toList();
@@ -85,7 +85,7 @@ public record RestorableRanges(
                 .filter(range -> range.fromMillis() <= range.toMillis());
     }
 
-    boolean contains(long millis) {
+    public boolean contains(long millis) {
         return ranges.stream().anyMatch(range -> range.fromMillis() <= millis && millis <= range.toMillis());
     }
 }

@@ -42,7 +42,7 @@ public final class S3Storage implements BackupStorage {
      * larger by this much, which allows for objects of 430 GiB. That limit only matters for a partition that is stored
      * as a single segment.
      */
-    static final int PART_BYTES = 8 << 20;
+    public static final int PART_BYTES = 8 << 20;
 
     /** The limit for the parts of one object that are sent or fetched in the background. */
     private static final int IN_FLIGHT_BYTES = 3 * PART_BYTES;

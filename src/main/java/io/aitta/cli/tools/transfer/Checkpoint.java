@@ -38,7 +38,7 @@ public final class Checkpoint {
     }
 
     /** Returns a checkpoint at the beginning of the source. The file is not written until {@link #save}. */
-    static Checkpoint begin(Path file, String what) {
+    public static Checkpoint begin(Path file, String what) {
         return new Checkpoint(new Sidecar<>(file, State.class), start(what));
     }
 
@@ -52,7 +52,7 @@ public final class Checkpoint {
      * @param mismatch builds the error message if the earlier run's description is not {@code what}; it gets that
      *     description
      */
-    static Optional<Checkpoint> resume(Path file, String what, UnaryOperator<String> mismatch) throws IOException {
+    public static Optional<Checkpoint> resume(Path file, String what, UnaryOperator<String> mismatch) throws IOException {
         var sidecar = new Sidecar<>(file, State.class);
         State stored = sidecar.read().orElse(null);
         if (stored == null) {
@@ -68,7 +68,7 @@ public final class Checkpoint {
     }
 
     /** Sets the shortest time between two saves, which is otherwise a second. */
-    Checkpoint every(Duration interval) {
+    public Checkpoint every(Duration interval) {
         intervalNanos = interval.toNanos();
         return this;
     }
@@ -86,7 +86,7 @@ public final class Checkpoint {
         return hasAdvanced && System.nanoTime() - savedNanos >= intervalNanos;
     }
 
-    void save() throws IOException {
+    public void save() throws IOException {
         if (file != null) {
             file.write(state);
         }

@@ -24,7 +24,7 @@ public final class Pump<O> {
     /** The maximum number of rows in flight. */
     public static final int MAX_ROWS = 2_048;
 
-    static final int TRIES = 5;
+    public static final int TRIES = 5;
 
     @FunctionalInterface
     public interface Source<O> {

@@ -37,7 +37,7 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         return new Row(key, type, offset, elements, OptionalLong.of(millis));
     }
 
-    boolean isString() {
+    public boolean isString() {
         return type == ValueType.VALUE_TYPE_STRING;
     }
 

@@ -118,7 +118,7 @@ public enum RowFormat {
             .maxStringLength(SizeLimits.MAX_REQUEST)
             .build();
 
-    static final ObjectMapper JSON = new ObjectMapper(
+    public static final ObjectMapper JSON = new ObjectMapper(
             JsonFactory.builder().streamReadConstraints(LONG_STRINGS).build());
 
     static final JsonFactory JSON_FACTORY = JsonFactory.builder()

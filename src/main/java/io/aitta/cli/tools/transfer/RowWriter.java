@@ -142,7 +142,7 @@ public final class RowWriter implements Pump.Sink<Object> {
                 .thenApply(reply -> reply.getInteger() == 1);
     }
 
-    static CompletionStage<RedisReply> execute(AittaTable table, List<ByteString> command) {
+    public static CompletionStage<RedisReply> execute(AittaTable table, List<ByteString> command) {
         long bytes = command.stream().mapToLong(ByteString::size).sum();
         boolean isTooLarge =
                 bytes > SizeLimits.MAX_REQUEST / 2 || command.stream().anyMatch(word -> word.size() > MAX_VALUE_BYTES);
@@ -159,7 +159,7 @@ public final class RowWriter implements Pump.Sink<Object> {
     }
 
     /** The command that writes a row of a collection. */
-    static List<ByteString> restorePart(Row row, boolean ifAbsent) {
+    public static List<ByteString> restorePart(Row row, boolean ifAbsent) {
         return restorePart(row, row.remainingMillis().orElse(0), ifAbsent ? "NX" : "REPLACE");
     }
 

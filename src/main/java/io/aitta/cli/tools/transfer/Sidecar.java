@@ -10,12 +10,12 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /** A JSON file next to the data that stores the progress of a transfer. */
-record Sidecar<T>(Path file, Class<T> type) {
+public record Sidecar<T>(Path file, Class<T> type) {
     private static final ObjectMapper MAPPER =
             new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 
     /** Returns the stored progress; empty if there is none. */
-    Optional<T> read() throws IOException {
+    public Optional<T> read() throws IOException {
         if (!Files.exists(file)) {
             return Optional.empty();
         }
@@ -35,11 +35,11 @@ record Sidecar<T>(Path file, Class<T> type) {
         return new IOException("'" + file + "' is corrupt; delete it and start again");
     }
 
-    void write(T progress) throws IOException {
+    public void write(T progress) throws IOException {
         DurableFile.replace(file, MAPPER.writeValueAsBytes(progress));
     }
 
-    void delete() throws IOException {
+    public void delete() throws IOException {
         Files.deleteIfExists(file);
     }
 }

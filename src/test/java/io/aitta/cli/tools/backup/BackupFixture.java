@@ -29,17 +29,17 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Base class of tests that back up the shared node, and restore to it. Backups leave out the table "default". */
-abstract class BackupFixture extends SingleNodeFixture {
-    static final Duration TIMEOUT = Duration.ofSeconds(30);
+public abstract class BackupFixture extends SingleNodeFixture {
+    public static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** @param hoursToLive rounded up, so that it does not change during a test; 0: the key never expires */
-    record Row(ByteString value, long hoursToLive) {}
+    public record Row(ByteString value, long hoursToLive) {}
 
-    final Source source = new Source();
-    final RestoreTarget target = new RestoreTarget.ClientTarget(aitta.client(), TIMEOUT);
+    protected final Source source = new Source();
+    protected final RestoreTarget target = new RestoreTarget.ClientTarget(aitta.client(), TIMEOUT);
 
     /** The node, with faults. */
-    static final class Source implements BackupSource {
+    public static final class Source implements BackupSource {
         /** Called before each record is returned. May throw. */
         interface Fault {
             void beforeRecord(int partition, int number);
@@ -139,18 +139,18 @@ abstract class BackupFixture extends SingleNodeFixture {
                 .orElseThrow();
     }
 
-    static void put(String table, String key, String value) {
+    public static void put(String table, String key, String value) {
         aitta.client().table(table).set(key, value).await();
     }
 
     /** Creates a table with the keys key-0, key-1 and so on. */
-    static void createFilled(String table, int partitions, int keys) {
+    public static void createFilled(String table, int partitions, int keys) {
         var entries = IntStream.range(0, keys).boxed().collect(Collectors.toMap(i -> "key-" + i, i -> "value-" + i));
         assertThat(createTable(table, partitions).multiSet(entries).await())
                 .allMatch(WriteOutcome.Written.class::isInstance);
     }
 
-    static Map<ByteString, Row> content(String table) {
+    public static Map<ByteString, Row> content(String table) {
         var rows = new HashMap<ByteString, Row>();
         try (var scan = aitta.client().table(table).scan(KeyRange.all(), ScanOptions.DEFAULT)) {
             scan.forEachRemaining(entry -> {
@@ -165,7 +165,7 @@ abstract class BackupFixture extends SingleNodeFixture {
     }
 
     /** Returns all records of a full backup of a partition. */
-    static List<BackupRecord> records(String table, int partition) {
+    public static List<BackupRecord> records(String table, int partition) {
         var records = new ArrayList<BackupRecord>();
         try (var stream = aitta.client().readPartition(table, partition, Optional.empty())) {
             do {

@@ -136,31 +136,31 @@ public final class SeaweedFs implements AutoCloseable {
                 "AWS_SECRET_ACCESS_KEY", "test-secret");
     }
 
-    String httpsEndpoint() {
+    public String httpsEndpoint() {
         return "https://127.0.0.1:" + ports.get("s3.port.https");
     }
 
-    Path authority() {
+    public Path authority() {
         return ca.authority();
     }
 
-    List<String> keys(String prefix) {
+    public List<String> keys(String prefix) {
         return client.listObjectsV2Paginator(list -> list.bucket(BUCKET).prefix(prefix)).contents().stream()
                 .map(S3Object::key)
                 .toList();
     }
 
-    int openUploads() {
+    public int openUploads() {
         return client.listMultipartUploads(list -> list.bucket(BUCKET))
                 .uploads()
                 .size();
     }
 
-    byte[] get(String key) {
+    public byte[] get(String key) {
         return client.getObjectAsBytes(get -> get.bucket(BUCKET).key(key)).asByteArray();
     }
 
-    void put(String key, byte[] bytes) {
+    public void put(String key, byte[] bytes) {
         client.putObject(put -> put.bucket(BUCKET).key(key), RequestBody.fromBytes(bytes));
     }
 

@@ -1,8 +1,9 @@
 package io.aitta.api;
 
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.config.GrpcSettings;
-import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;

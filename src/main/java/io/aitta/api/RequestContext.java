@@ -7,7 +7,7 @@ import io.aitta.kv.Operations;
 import io.aitta.metrics.RequestMetrics;
 import io.aitta.metrics.SlowLog;
 import io.aitta.metrics.WriteStages;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;

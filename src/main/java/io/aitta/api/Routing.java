@@ -2,9 +2,9 @@ package io.aitta.api;
 
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.PartitionAccess.GetReply;
-import io.aitta.partition.replica.PartitionAccess.Rejection;
-import io.aitta.partition.replica.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.proto.v1.Topology;

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.Outcome;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;

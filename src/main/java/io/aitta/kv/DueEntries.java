@@ -2,7 +2,9 @@ package io.aitta.kv;
 
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.RowLayout.ExpiryEntry;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowLayout.ExpiryEntry;
+import io.aitta.kv.rows.RowReader;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
 import java.util.Optional;

@@ -6,6 +6,9 @@ import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.GrpcWrite.Checks;
+import io.aitta.kv.types.HashValue;
+import io.aitta.kv.types.Strings;
+import io.aitta.kv.types.Value;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.AppendRequest;
 import io.aitta.proto.v1.AppendResponse;

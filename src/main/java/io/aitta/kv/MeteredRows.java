@@ -2,6 +2,9 @@ package io.aitta.kv;
 
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.RowBatch;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 import java.util.function.BiPredicate;

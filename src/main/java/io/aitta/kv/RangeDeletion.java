@@ -2,6 +2,10 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;

@@ -5,6 +5,8 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.HeapPool;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.record.v1.RememberedOutcome;

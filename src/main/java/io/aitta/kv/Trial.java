@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import io.aitta.kv.rows.RowReader;
+
 /**
  * Runs a request only to learn which rows it reads, and drops its effects: Calvin's reconnaissance query (Thomson et
  * al., SIGMOD 2012, section 3.2.1). So the rows that a trial gets may be inconsistent, or even invented. {@link Trials}

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapPool;
 import io.aitta.kv.redis.Blocking;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Wait;

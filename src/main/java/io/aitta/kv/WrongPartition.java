@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.RowLayout;
 
 /**
  * Aborts a request for slots that the partition does not own, so that the gateway can redirect it as a whole. Unlike

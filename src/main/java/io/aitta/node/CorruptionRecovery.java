@@ -7,7 +7,7 @@ import io.aitta.node.RebuildCheck.Unsafe;
 import io.aitta.node.RebuildCheck.Verdict;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.LocalReplicas;
-import io.aitta.partition.replica.Placements;
+import io.aitta.partition.replica.requests.Placements;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.aitta.node;
 
-import io.aitta.partition.replica.CriticalActors;
+import io.aitta.partition.replica.host.CriticalActors;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -8,7 +8,7 @@ import io.aitta.health.Fault;
 import io.aitta.health.HealthMonitor;
 import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.replica.ReplicaHost;
+import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.rules.RejoinRules;
 import java.util.Optional;

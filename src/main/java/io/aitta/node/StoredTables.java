@@ -6,7 +6,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.config.ResourceUnavailableException;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.orchestrator.ClusterFile;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;

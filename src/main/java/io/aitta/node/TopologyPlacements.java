@@ -4,7 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.common.Zones;
-import io.aitta.partition.replica.Placements;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import io.aitta.topology.NodeInfo;

@@ -1,7 +1,7 @@
 package io.aitta.orchestrator;
 
 import io.aitta.common.Release;
-import io.aitta.partition.replica.CriticalActors;
+import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import java.util.ArrayList;

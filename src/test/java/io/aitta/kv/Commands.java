@@ -2,7 +2,7 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Release;
-import io.aitta.kv.redis.Scripts;
+import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisCommand;

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Outcome;

@@ -2,6 +2,9 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.StoredSession;
 import java.util.List;

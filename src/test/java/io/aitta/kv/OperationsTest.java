@@ -3,6 +3,7 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.TransactionOperation;

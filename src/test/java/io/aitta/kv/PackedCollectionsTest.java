@@ -4,6 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.Collections;

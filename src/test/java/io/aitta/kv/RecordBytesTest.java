@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;

@@ -6,6 +6,8 @@ import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
 import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.types.Chunks;
+import io.aitta.kv.types.RankTreeTest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -105,7 +107,7 @@ class RedisDifferentialTest {
                 """);
     }
 
-    /** The sets are large enough for a {@link RankTree} of two levels. */
+    /** The sets are large enough for a {@code RankTree} of two levels. */
     @Test
     void ranksInLargeSortedSetsMatchRedis() {
         compare(

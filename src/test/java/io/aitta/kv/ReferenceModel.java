@@ -2,7 +2,8 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.kv.RowLayout.ExpiryEntry;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;

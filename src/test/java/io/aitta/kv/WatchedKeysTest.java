@@ -6,6 +6,8 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.WatchedKey;

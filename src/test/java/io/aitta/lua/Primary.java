@@ -8,7 +8,7 @@ import io.aitta.kv.Evaluator;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.Operations;
 import io.aitta.kv.TimeLimit;
-import io.aitta.kv.redis.Scripts;
+import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;

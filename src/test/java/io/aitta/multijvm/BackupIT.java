@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.backup.BackupCreator;
+import io.aitta.backup.BackupRepository;
+import io.aitta.backup.BackupSource;
+import io.aitta.backup.Manifest;
+import io.aitta.backup.RestorableRanges;
 import io.aitta.cli.Shell;
-import io.aitta.cli.tools.backup.BackupCreator;
-import io.aitta.cli.tools.backup.BackupRepository;
-import io.aitta.cli.tools.backup.BackupSource;
-import io.aitta.cli.tools.backup.Manifest;
-import io.aitta.cli.tools.backup.RestorableRanges;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.ReadOutcome;

@@ -10,7 +10,7 @@ import io.aitta.client.AittaFuture;
 import io.aitta.client.AittaTable;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.storage.journal.OfflineJournal;
 import io.aitta.storage.rocksdb.BitRot;

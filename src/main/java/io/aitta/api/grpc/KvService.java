@@ -1,20 +1,20 @@
 package io.aitta.api.grpc;
 
 import io.aitta.api.Call;
-import io.aitta.api.Publisher;
 import io.aitta.api.Routing;
-import io.aitta.api.ScriptRegistry;
 import io.aitta.api.keys.BatchService;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.Reads;
 import io.aitta.api.keys.RedisCalls;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.keys.WriteService;
+import io.aitta.api.pubsub.Publisher;
 import io.aitta.api.scan.RangeService;
 import io.aitta.api.scan.ScanService;
+import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.api.watch.WatchService;
 import io.aitta.config.LimitSettings;
-import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.AppendRequest;
 import io.aitta.proto.v1.AppendResponse;

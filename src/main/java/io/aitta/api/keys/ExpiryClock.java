@@ -1,7 +1,7 @@
 package io.aitta.api.keys;
 
-import io.aitta.kv.Value;
-import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.kv.types.Value;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.GetTimeRequest;
 import io.aitta.proto.v1.GetTimeResponse;
 import java.util.OptionalLong;

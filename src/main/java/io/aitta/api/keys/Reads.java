@@ -8,7 +8,7 @@ import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.KeyHash;
-import io.aitta.kv.Value;
+import io.aitta.kv.types.Value;
 import io.aitta.proto.v1.ExistsRequest;
 import io.aitta.proto.v1.ExistsResponse;
 import io.aitta.proto.v1.GetRequest;

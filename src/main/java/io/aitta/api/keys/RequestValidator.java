@@ -7,7 +7,7 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.TableNames;
 import io.aitta.common.Names;
 import io.aitta.config.LimitSettings;
-import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.Condition;

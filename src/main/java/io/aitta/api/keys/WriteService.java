@@ -10,7 +10,7 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.Feature;
 import io.aitta.kv.GrpcWrite;
 import io.aitta.kv.Operations;
-import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.concurrent.CompletionStage;

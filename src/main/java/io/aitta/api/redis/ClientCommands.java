@@ -1,6 +1,10 @@
 package io.aitta.api.redis;
 
-import io.aitta.api.redis.RedisQueries.Call;
+import io.aitta.api.redis.cluster.RedisQueries;
+import io.aitta.api.redis.cluster.RedisQueries.Call;
+import io.aitta.api.redis.commands.ServerCommands;
+import io.aitta.api.redis.push.Subscription;
+import io.aitta.api.redis.push.TrackingCommands;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;

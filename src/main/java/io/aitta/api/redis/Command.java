@@ -1,6 +1,6 @@
 package io.aitta.api.redis;
 
-import io.aitta.api.ScriptRegistry;
+import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.kv.redis.Keys;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,9 +1,13 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
+import io.aitta.api.redis.cluster.ReplicationView;
+import io.aitta.api.redis.cluster.Sentinel;
+import io.aitta.api.redis.commands.ServerCommands;
+import io.aitta.api.redis.resp.Errors;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.security.AccessDenied;
 import io.aitta.security.Principal;
 import java.util.LinkedHashMap;

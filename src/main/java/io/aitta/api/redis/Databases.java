@@ -3,6 +3,8 @@ package io.aitta.api.redis;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.redis.push.KeyspaceEvents;
+import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Numbers;

@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.proto.record.v1.PackedElements;
 import io.aitta.proto.v1.RedisReply;
 

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.redis.Command.Right;
+import io.aitta.api.redis.resp.Errors;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.AccessDenied;
 import io.aitta.security.Authorizer;

@@ -7,6 +7,8 @@ import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.PipelineWindow;
 import io.aitta.api.RequestContext;
 import io.aitta.api.redis.Statistics.Total;
+import io.aitta.api.redis.resp.Errors;
+import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.RedisException;

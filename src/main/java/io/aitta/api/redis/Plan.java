@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
-import io.aitta.api.Publisher;
+import io.aitta.api.pubsub.Publisher;
+import io.aitta.api.redis.resp.Errors;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;

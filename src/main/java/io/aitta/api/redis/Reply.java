@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Map;

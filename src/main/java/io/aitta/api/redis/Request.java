@@ -5,6 +5,7 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.redis.resp.RequestReader;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.record.v1.Script;

@@ -2,7 +2,9 @@ package io.aitta.api.redis;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.api.ScriptRegistry;
+import io.aitta.api.redis.push.Tracker;
+import io.aitta.api.redis.resp.Errors;
+import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.security.Role;

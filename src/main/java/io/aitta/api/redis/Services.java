@@ -3,7 +3,12 @@ package io.aitta.api.redis;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.ScriptRegistry;
+import io.aitta.api.redis.commands.Monitors;
+import io.aitta.api.redis.commands.SizeCommand;
+import io.aitta.api.redis.push.KeyspaceNotifications;
+import io.aitta.api.redis.push.Subscriptions;
+import io.aitta.api.redis.push.Tracking;
+import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.config.LimitSettings;
 import io.aitta.proto.v1.Admin;
 

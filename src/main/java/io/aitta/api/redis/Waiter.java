@@ -1,10 +1,10 @@
 package io.aitta.api.redis;
 
 import io.aitta.kv.redis.Blocking;
-import io.aitta.kv.redis.BlockingPops;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.partition.replica.PartitionAccess.Wait;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.kv.redis.collections.BlockingPops;
+import io.aitta.partition.replica.requests.PartitionAccess.Wait;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;

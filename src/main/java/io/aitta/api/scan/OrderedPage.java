@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.Comparator;

@@ -7,7 +7,7 @@ import io.aitta.api.TextSanitizer;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.config.LimitSettings;
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import java.nio.charset.StandardCharsets;

@@ -1,9 +1,9 @@
 package io.aitta.api.watch;
 
-import io.aitta.kv.Chunks;
-import io.aitta.kv.ElementCodec;
 import io.aitta.kv.KeySpace;
-import io.aitta.partition.replica.ChangeLog.Changed;
+import io.aitta.kv.types.Chunks;
+import io.aitta.kv.types.ElementCodec;
+import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.Event;

@@ -5,7 +5,7 @@ import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
 import io.aitta.proto.v1.ErrorReason;

@@ -1,7 +1,7 @@
 package io.aitta.api.watch;
 
 import io.aitta.common.SlotRange;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Split;
 import java.util.List;
 import java.util.Optional;

@@ -7,7 +7,7 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;

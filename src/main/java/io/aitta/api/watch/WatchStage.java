@@ -5,7 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.Routing;
 import io.aitta.api.watch.WatchService.Watched;
-import io.aitta.partition.replica.ChangeLog.Changes;
+import io.aitta.partition.replica.binlog.ChangeLog.Changes;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
 import io.aitta.proto.v1.ErrorReason;

@@ -1,9 +1,9 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.cli.tools.backup.BackupRepository;
-import io.aitta.cli.tools.backup.S3Storage;
+import io.aitta.backup.BackupRepository;
 import io.aitta.config.ConfigException;
 import io.aitta.config.LocalPaths;
+import io.aitta.s3.S3Storage;
 import java.nio.file.Path;
 import java.util.Map;
 

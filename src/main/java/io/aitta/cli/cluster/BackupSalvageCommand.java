@@ -1,17 +1,17 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.backup.BackupCreator;
+import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupRepository;
+import io.aitta.backup.BackupSource;
+import io.aitta.backup.ClusterData;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.text.Text;
-import io.aitta.cli.tools.backup.BackupCreator;
-import io.aitta.cli.tools.backup.BackupException;
-import io.aitta.cli.tools.backup.BackupRepository;
-import io.aitta.cli.tools.backup.BackupSource;
-import io.aitta.cli.tools.backup.ClusterData;
-import io.aitta.cli.tools.inspect.InspectionException;
-import io.aitta.cli.tools.inspect.StoppedNode;
 import io.aitta.config.ResourceUnavailableException;
+import io.aitta.inspect.InspectionException;
+import io.aitta.inspect.StoppedNode;
 import io.aitta.node.StoredTables;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ReadPartitionRequest;

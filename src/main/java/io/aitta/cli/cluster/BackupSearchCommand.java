@@ -1,15 +1,15 @@
 package io.aitta.cli.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.backup.BackupRepository;
+import io.aitta.backup.LogSearch;
+import io.aitta.backup.LogSearch.Finding;
+import io.aitta.backup.Manifest;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
-import io.aitta.cli.tools.backup.BackupRepository;
-import io.aitta.cli.tools.backup.LogSearch;
-import io.aitta.cli.tools.backup.LogSearch.Finding;
-import io.aitta.cli.tools.backup.Manifest;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;

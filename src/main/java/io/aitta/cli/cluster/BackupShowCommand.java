@@ -1,11 +1,11 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.backup.BackupRepository;
+import io.aitta.backup.Manifest;
+import io.aitta.backup.RestorableRanges;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
-import io.aitta.cli.tools.backup.BackupRepository;
-import io.aitta.cli.tools.backup.Manifest;
-import io.aitta.cli.tools.backup.RestorableRanges;
 import java.io.IOException;
 import java.time.Instant;
 import picocli.CommandLine.Command;

@@ -1,5 +1,11 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.bench.Bench;
+import io.aitta.bench.BenchPlan;
+import io.aitta.bench.BenchReport;
+import io.aitta.bench.BenchStore;
+import io.aitta.bench.Distribution;
+import io.aitta.bench.Workload;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.CommandException;
@@ -12,12 +18,6 @@ import io.aitta.cli.keys.ReadMixin;
 import io.aitta.cli.keys.WriteMixin;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Text;
-import io.aitta.cli.tools.bench.Bench;
-import io.aitta.cli.tools.bench.BenchPlan;
-import io.aitta.cli.tools.bench.BenchReport;
-import io.aitta.cli.tools.bench.BenchStore;
-import io.aitta.cli.tools.bench.Distribution;
-import io.aitta.cli.tools.bench.Workload;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaTable;

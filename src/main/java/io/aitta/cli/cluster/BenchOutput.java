@@ -1,14 +1,14 @@
 package io.aitta.cli.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.bench.BenchPlan;
+import io.aitta.bench.BenchReport;
+import io.aitta.bench.BenchReport.IntervalReport;
+import io.aitta.bench.BenchReport.Latencies;
+import io.aitta.bench.BenchReport.Phase;
+import io.aitta.bench.Workload.Kind;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.TextTable;
-import io.aitta.cli.tools.bench.BenchPlan;
-import io.aitta.cli.tools.bench.BenchReport;
-import io.aitta.cli.tools.bench.BenchReport.IntervalReport;
-import io.aitta.cli.tools.bench.BenchReport.Latencies;
-import io.aitta.cli.tools.bench.BenchReport.Phase;
-import io.aitta.cli.tools.bench.Workload.Kind;
 import java.util.Locale;
 import java.util.Map;
 

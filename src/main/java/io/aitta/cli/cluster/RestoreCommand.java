@@ -1,5 +1,10 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupRepository;
+import io.aitta.backup.Manifest;
+import io.aitta.backup.restore.Restore;
+import io.aitta.backup.restore.RestoreTarget;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.Numbers;
@@ -8,11 +13,6 @@ import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
-import io.aitta.cli.tools.backup.BackupException;
-import io.aitta.cli.tools.backup.BackupRepository;
-import io.aitta.cli.tools.backup.Manifest;
-import io.aitta.cli.tools.backup.Restore;
-import io.aitta.cli.tools.backup.RestoreTarget;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

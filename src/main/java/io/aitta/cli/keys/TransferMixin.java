@@ -2,9 +2,9 @@ package io.aitta.cli.keys;
 
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.text.Text;
-import io.aitta.cli.tools.transfer.RedisAddress;
-import io.aitta.cli.tools.transfer.RowFormat;
 import io.aitta.config.LocalPaths;
+import io.aitta.transfer.RowFormat;
+import io.aitta.transfer.redis.RedisAddress;
 import java.nio.file.Path;
 import java.util.Map;
 import picocli.CommandLine.Option;

@@ -9,8 +9,8 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Element;
 import io.aitta.kv.stream.StreamElements;
+import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
 import java.util.function.LongConsumer;

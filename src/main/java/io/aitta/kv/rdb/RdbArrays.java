@@ -3,9 +3,9 @@ package io.aitta.kv.rdb;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.ArrayValue;
-import io.aitta.kv.Element;
-import io.aitta.kv.Scores;
+import io.aitta.kv.types.ArrayValue;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.Scores;
 import java.util.List;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;

@@ -3,7 +3,7 @@ package io.aitta.kv.rdb;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Elements;
+import io.aitta.kv.types.Elements;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;

@@ -1,7 +1,7 @@
 package io.aitta.kv.rdb;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Elements;
+import io.aitta.kv.types.Elements;
 import java.io.ByteArrayOutputStream;
 import java.util.List;
 import java.util.function.Consumer;

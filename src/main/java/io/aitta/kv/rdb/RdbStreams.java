@@ -5,8 +5,8 @@ import static io.aitta.kv.stream.StreamElements.NO_IDEMPOTENCY;
 
 import com.google.common.collect.Multimaps;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Element;
 import io.aitta.kv.stream.StreamId;
+import io.aitta.kv.types.Element;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

@@ -2,9 +2,9 @@ package io.aitta.kv.redis;
 
 import io.aitta.common.Feature;
 import io.aitta.kv.Follower;
-import io.aitta.kv.RowLayout;
 import io.aitta.kv.WrongPartition;
 import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;

@@ -2,9 +2,9 @@ package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
-import io.aitta.kv.Elements;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
+import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.record.v1.StoredValue;

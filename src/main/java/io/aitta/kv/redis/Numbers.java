@@ -1,7 +1,7 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Decimal;
+import io.aitta.kv.types.Decimal;
 import io.aitta.proto.v1.ErrorReason;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;

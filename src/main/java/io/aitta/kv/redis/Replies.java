@@ -1,7 +1,7 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Scores;
+import io.aitta.kv.types.Scores;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.RedisReply.Kind;

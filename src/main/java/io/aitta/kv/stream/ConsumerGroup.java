@@ -1,7 +1,7 @@
 package io.aitta.kv.stream;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Elements;
+import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamConsumer;
 import io.aitta.proto.record.v1.StreamDelivery;
 import io.aitta.proto.record.v1.StreamGroup;

@@ -3,7 +3,7 @@ package io.aitta.kv.stream;
 import static io.aitta.kv.stream.StreamValue.parse;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Elements;
+import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamIdempotency;
 import io.aitta.proto.record.v1.StreamIdempotentId;
 import io.aitta.proto.record.v1.StreamProducer;

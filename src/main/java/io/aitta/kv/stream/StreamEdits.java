@@ -3,9 +3,9 @@ package io.aitta.kv.stream;
 import static io.aitta.kv.stream.StreamValue.parse;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Element;
-import io.aitta.kv.Elements;
 import io.aitta.kv.rdb.Rdb;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamDelivery;
 import io.aitta.proto.record.v1.StreamGroup;
 import io.aitta.proto.record.v1.StreamHeader;
@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The part of {@link io.aitta.kv.RedisEdits} for streams, whose rows {@link StreamValue} lists. XCLAIM and XNACK cannot
+ * The part of {@link io.aitta.kv.types.RedisEdits} for streams, whose rows {@link StreamValue} lists. XCLAIM and XNACK cannot
  * make a deleted entry pending, and then reply that they have done nothing. XGROUP CREATE may fail with BUSYGROUP.
  */
 public final class StreamEdits {

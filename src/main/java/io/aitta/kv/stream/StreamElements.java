@@ -4,8 +4,8 @@ import static com.google.common.base.Preconditions.checkArgument;
 import static io.aitta.kv.stream.StreamValue.parse;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Element;
-import io.aitta.kv.Elements;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamConsumer;
 import io.aitta.proto.record.v1.StreamDelivery;
 import io.aitta.proto.record.v1.StreamGroup;

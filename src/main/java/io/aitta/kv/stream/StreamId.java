@@ -1,7 +1,7 @@
 package io.aitta.kv.stream;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Elements;
+import io.aitta.kv.types.Elements;
 
 /** The id of a stream entry: two unsigned numbers. */
 public record StreamId(long millis, long sequence) implements Comparable<StreamId> {

@@ -13,7 +13,7 @@ import io.aitta.metrics.TrafficWindow;
 import io.aitta.partition.replica.Declined;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaContext;
-import io.aitta.partition.replica.SnapshotLimits;
+import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.record.v1.NodeQuery;

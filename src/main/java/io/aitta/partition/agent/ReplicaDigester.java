@@ -1,12 +1,12 @@
 package io.aitta.partition.agent;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.EffectsCodec;
+import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.partition.agent.Digest.State;
 import io.aitta.partition.agent.NodeAgent.GetDigest;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
-import io.aitta.partition.replica.SnapshotLimits;
+import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.raft.Command.Data;
 import io.aitta.raft.Entry;
 import io.aitta.storage.rocksdb.ContentDigest;

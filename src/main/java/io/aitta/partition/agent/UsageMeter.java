@@ -5,7 +5,7 @@ import com.sun.management.OperatingSystemMXBean;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.PrimaryUsage;

@@ -2,6 +2,9 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.metrics.ReplicaMetrics;
+import io.aitta.partition.replica.snapshot.SnapshotFetcher;
+import io.aitta.partition.replica.snapshot.SnapshotLimits;
+import io.aitta.partition.replica.snapshot.SnapshotTransport;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;

@@ -1,11 +1,14 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.RowReader;
 import io.aitta.kv.WorkMemory;
 import io.aitta.kv.WrongPartition;
-import io.aitta.partition.replica.PartitionAccess.BulkReply;
-import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
+import io.aitta.partition.replica.reads.BulkReads;
+import io.aitta.partition.replica.reads.IoThreads;
+import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.Query;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;

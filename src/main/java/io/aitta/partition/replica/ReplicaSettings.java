@@ -5,6 +5,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.config.ConfigSection;
 import io.aitta.config.Settings;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
+import io.aitta.partition.replica.binlog.RetentionSettings;
 import io.aitta.raft.RaftConfig;
 import io.aitta.storage.rocksdb.StoreSizing;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;

@@ -2,7 +2,7 @@
  * The replicas of this node: the actors that connect the Raft core with the journal, the store and the network. Start
  * at {@link io.aitta.partition.replica.Replica}, whose {@code WaitingRequests} batches and forwards requests. Then read
  * {@code ReplicaLog}, which persists the writes, and {@code RaftEffects}, which applies them.
- * {@link io.aitta.partition.replica.ReplicaHost} starts and removes replicas.
+ * {@link io.aitta.partition.replica.host.ReplicaHost} starts and removes replicas.
  *
  * <p>Two actors make a replica. {@code ReplicaLog} is event-sourced, and handles nothing while it persists.
  * {@code Replica} keeps batching, rejecting and forwarding requests meanwhile, and tells the other replicas when the

@@ -1,8 +1,8 @@
 package io.aitta.partition.routing;
 
 import com.google.protobuf.ByteString;
-import io.aitta.partition.replica.PartitionAccess.Write;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Deliveries;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;

@@ -5,12 +5,12 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
-import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.PartitionAccess.Response;
-import io.aitta.partition.replica.PartitionAccess.Wait;
-import io.aitta.partition.replica.PartitionAccess.Write;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
-import io.aitta.partition.replica.Placements;
+import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.Response;
+import io.aitta.partition.replica.requests.PartitionAccess.Wait;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.SessionStamp;
 import java.nio.charset.StandardCharsets;
@@ -88,7 +88,7 @@ final class Lanes {
         this.allowsConditionalBatches = allowsConditionalBatches;
     }
 
-    /** See {@link io.aitta.partition.replica.PartitionAccess#write}. */
+    /** See {@link io.aitta.partition.replica.requests.PartitionAccess#write}. */
     void write(
             List<Write> writes,
             Acknowledgement acknowledgement,
@@ -107,7 +107,7 @@ final class Lanes {
         }
     }
 
-    /** See {@link io.aitta.partition.replica.PartitionAccess#await}. */
+    /** See {@link io.aitta.partition.replica.requests.PartitionAccess#await}. */
     Wait await(Write write, long deadlineNanos, Consumer<WriteReply> observer) {
         var table = tableOf(write);
         var waiter = new QueuedWait(write, deadlineNanos, response -> observer.accept(response.reply()));

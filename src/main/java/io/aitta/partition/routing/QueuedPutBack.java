@@ -1,8 +1,8 @@
 package io.aitta.partition.routing;
 
-import io.aitta.partition.replica.PartitionAccess.Response;
-import io.aitta.partition.replica.PartitionAccess.Write;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionAccess.Response;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.v1.RedisReply;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -1,9 +1,9 @@
 package io.aitta.partition.routing;
 
 import io.aitta.kv.Operations;
-import io.aitta.partition.replica.PartitionAccess.Response;
-import io.aitta.partition.replica.PartitionAccess.Write;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionAccess.Response;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Waiting;
 import java.util.function.Consumer;
@@ -109,7 +109,7 @@ final class QueuedWait extends QueuedWrite {
 
     // ---- events from the caller ---------------------------------------------------------------------------------
 
-    /** See {@link io.aitta.partition.replica.PartitionAccess.Wait#cancel}. Only the first call has an effect. */
+    /** See {@link io.aitta.partition.replica.requests.PartitionAccess.Wait#cancel}. Only the first call has an effect. */
     void cancel(long cancelDeadlineNanos) {
         if (intent == Intent.WAIT) {
             intent = Intent.CANCEL;
@@ -120,7 +120,7 @@ final class QueuedWait extends QueuedWrite {
         }
     }
 
-    /** See {@link io.aitta.partition.replica.PartitionAccess.Wait#abandon}. */
+    /** See {@link io.aitta.partition.replica.requests.PartitionAccess.Wait#abandon}. */
     void abandon(long cancelDeadlineNanos, TableLanes table) {
         cancel(cancelDeadlineNanos);
         intent = Intent.ABANDON;

@@ -2,9 +2,9 @@ package io.aitta.partition.routing;
 
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
-import io.aitta.kv.SlotRanges;
-import io.aitta.partition.replica.PartitionAccess.Response;
-import io.aitta.partition.replica.PartitionAccess.Write;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.partition.replica.requests.PartitionAccess.Response;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.proto.record.v1.Operation;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;

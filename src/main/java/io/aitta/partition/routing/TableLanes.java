@@ -3,7 +3,7 @@ package io.aitta.partition.routing;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.common.round.Round;
-import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;

@@ -2,9 +2,9 @@ package io.aitta.partition.watch;
 
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpan;
-import io.aitta.partition.replica.ChangeLog;
-import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.partition.replica.binlog.ChangeLog;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import java.util.function.Consumer;
 
 /**

@@ -1,6 +1,6 @@
 package io.aitta.partition.watch;
 
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.rows.KeySpan;
 import java.util.function.Consumer;
 
 /** A watcher's request for the changes of one partition. Only the partition's {@link ChangeTail} uses it. */

@@ -1,10 +1,10 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpan;
-import io.aitta.kv.RowLayout;
-import io.aitta.kv.Selection;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.Selection;
+import io.aitta.kv.rows.SlotRanges;
 import java.util.PriorityQueue;
 import org.rocksdb.RocksDBException;
 

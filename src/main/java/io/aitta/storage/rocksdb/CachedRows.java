@@ -2,8 +2,8 @@ package io.aitta.storage.rocksdb;
 
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.RowBatch;
-import io.aitta.kv.RowReader;
+import io.aitta.kv.rows.RowBatch;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.rocksdb.RowCache.CleanRow;
 import io.aitta.storage.rocksdb.RowCache.Key;

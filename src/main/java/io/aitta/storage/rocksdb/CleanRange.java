@@ -23,7 +23,7 @@ record CleanRange(Range bounds, byte[][] keys, byte[][] rows, int bytes) {
                 : bounds.contains(wanted.from());
     }
 
-    /** As {@link io.aitta.kv.RowReader#visit}, for those of the wanted rows that are inside this range. */
+    /** As {@link io.aitta.kv.rows.RowReader#visit}, for those of the wanted rows that are inside this range. */
     boolean visit(Range wanted, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         int first = rowsBefore(wanted.from());
         int end = rowsBefore(wanted.to());

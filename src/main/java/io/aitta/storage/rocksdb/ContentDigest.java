@@ -1,6 +1,6 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.RowLayout;
+import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -1,10 +1,10 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.common.collect.AbstractIterator;
-import io.aitta.kv.RowBatch;
-import io.aitta.kv.RowLayout;
-import io.aitta.kv.RowMerge;
-import io.aitta.kv.RowReader;
+import io.aitta.kv.rows.RowBatch;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowMerge;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.util.Arrays;
 import java.util.Iterator;

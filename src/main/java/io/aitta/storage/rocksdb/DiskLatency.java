@@ -1,6 +1,6 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.RowReader;
+import io.aitta.kv.rows.RowReader;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;

@@ -4,7 +4,7 @@ import io.aitta.common.CorruptDataException;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.FileDescriptorLimit;
 import io.aitta.config.RocksDbLibrary;
-import io.aitta.kv.RowLayout;
+import io.aitta.kv.rows.RowLayout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,10 +2,10 @@ package io.aitta.storage.rocksdb;
 
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.RowBatch;
-import io.aitta.kv.RowLayout;
-import io.aitta.kv.RowLayout.ExpiryEntry;
-import io.aitta.kv.RowReader;
+import io.aitta.kv.rows.RowBatch;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowLayout.ExpiryEntry;
+import io.aitta.kv.rows.RowReader;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.OptionalLong;

@@ -1,8 +1,8 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.KeySpan;
-import io.aitta.kv.RowLayout;
-import io.aitta.kv.Selection;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.Selection;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.RowLayout;
+import io.aitta.kv.rows.RowLayout;
 import io.aitta.storage.rocksdb.RowKeys.Range;
 import java.util.ArrayDeque;
 import java.util.Deque;

@@ -2,10 +2,10 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpan;
-import io.aitta.kv.RowReader;
-import io.aitta.kv.Selection;
-import io.aitta.kv.Value;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.rows.Selection;
+import io.aitta.kv.types.Value;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
@@ -42,7 +42,7 @@ public interface ReplicaStore {
     /**
      * Sets the slots that the partition had before its first entry. Without this call, the partition has all slots.
      *
-     * @param hasOrderedIndex whether to keep an {@link io.aitta.kv.OrderedIndex}; allowed only if the partition has all
+     * @param hasOrderedIndex whether to keep an {@link io.aitta.kv.rows.OrderedIndex}; allowed only if the partition has all
      *     slots
      * @throws IllegalStateException if an entry has been applied
      */

@@ -1,6 +1,6 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.RowReader;
+import io.aitta.kv.rows.RowReader;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -82,7 +82,7 @@ class RowCache {
     }
 
     /**
-     * @param row the row as it is in RocksDB; {@link io.aitta.kv.RowBatch#TOMBSTONE} if RocksDB has no such row
+     * @param row the row as it is in RocksDB; {@link io.aitta.kv.rows.RowBatch#TOMBSTONE} if RocksDB has no such row
      * @param epoch the cache epoch in which the row was cached. The row is valid only while its {@link CachedRows} has
      *     this epoch
      */

@@ -3,8 +3,8 @@ package io.aitta.storage.rocksdb;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.RowLayout;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -84,7 +84,7 @@ final class RowKeys {
     /**
      * The key range of the one collection that contains all of {@code keys}; null if no single collection does. All
      * keys are without a data id. The result's lower bound is not the key of any row: it is the collection's prefix
-     * ({@link io.aitta.kv.FieldKey}) without the second of its two final zeros.
+     * ({@link io.aitta.kv.rows.FieldKey}) without the second of its two final zeros.
      */
     static Range collectionAround(Range keys) {
         byte[] first = keys.from();

@@ -1,7 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.RowLayout;
+import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.util.Arrays;

@@ -1,7 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import io.aitta.common.CorruptDataException;
-import io.aitta.kv.RowReader;
+import io.aitta.kv.rows.RowReader;
 
 /** The disk under the store failed, or data that was read from it is corrupt. */
 public final class StoreException extends RowReader.Failure {

@@ -11,7 +11,7 @@ import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.RegionFailover;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.TransferPrimaryRequest;

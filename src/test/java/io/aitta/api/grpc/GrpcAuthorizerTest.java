@@ -15,7 +15,7 @@ import com.google.protobuf.Message;
 import com.google.rpc.ErrorInfo;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
-import io.aitta.kv.redis.Scripts;
+import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.BackupProto;
 import io.aitta.proto.v1.KvProto;

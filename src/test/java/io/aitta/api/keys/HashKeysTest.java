@@ -12,7 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.OpenServer;
-import io.aitta.kv.Value;
+import io.aitta.kv.types.Value;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.MultiGetRequest;

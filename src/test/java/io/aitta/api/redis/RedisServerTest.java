@@ -4,13 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.FakeTopology;
+import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.config.RedisSettings;
-import io.aitta.partition.replica.PartitionAccess.CountReply;
-import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Rejection;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;

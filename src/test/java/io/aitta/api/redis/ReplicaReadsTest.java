@@ -5,7 +5,7 @@ import static io.aitta.api.redis.RedisNodeFixture.send;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.FakeTopology;
-import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.security.PortSecurity;

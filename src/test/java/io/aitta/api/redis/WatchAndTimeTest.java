@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.FakeTopology;
 import io.aitta.common.Release;
-import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Topology;
 import io.aitta.security.PortSecurity;

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
+import io.aitta.backup.BackupCreator;
+import io.aitta.backup.BackupRepository;
+import io.aitta.backup.BackupSource;
+import io.aitta.backup.ClusterData;
+import io.aitta.backup.Manifest;
 import io.aitta.cli.Shell;
-import io.aitta.cli.tools.backup.BackupCreator;
-import io.aitta.cli.tools.backup.BackupRepository;
-import io.aitta.cli.tools.backup.BackupSource;
-import io.aitta.cli.tools.backup.ClusterData;
-import io.aitta.cli.tools.backup.Manifest;
 import io.aitta.client.AittaException;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.CreateTableRequest;

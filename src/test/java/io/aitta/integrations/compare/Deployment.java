@@ -1,8 +1,8 @@
 package io.aitta.integrations.compare;
 
 import com.google.common.io.Closer;
+import io.aitta.bench.BenchStore;
 import io.aitta.cli.node.NodePlan;
-import io.aitta.cli.tools.bench.BenchStore;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.CreateTableRequest;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.cli.tools.bench.Distribution;
+import io.aitta.bench.Distribution;
 import io.aitta.integrations.compare.Measurement.Result;
 import java.io.IOException;
 import java.nio.file.Path;

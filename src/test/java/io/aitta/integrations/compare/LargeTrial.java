@@ -2,11 +2,11 @@ package io.aitta.integrations.compare;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
-import io.aitta.cli.tools.bench.Bench;
-import io.aitta.cli.tools.bench.BenchPlan;
-import io.aitta.cli.tools.bench.BenchReport;
-import io.aitta.cli.tools.bench.Distribution;
-import io.aitta.cli.tools.bench.Workload;
+import io.aitta.bench.Bench;
+import io.aitta.bench.BenchPlan;
+import io.aitta.bench.BenchReport;
+import io.aitta.bench.Distribution;
+import io.aitta.bench.Workload;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;

@@ -1,7 +1,7 @@
 package io.aitta.integrations.compare;
 
 import com.google.protobuf.ByteString;
-import io.aitta.cli.tools.bench.BenchStore;
+import io.aitta.bench.BenchStore;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;

@@ -1,8 +1,8 @@
 package io.aitta.integrations.compare;
 
 import com.google.protobuf.ByteString;
+import io.aitta.bench.BenchStore;
 import io.aitta.cli.node.NodePlan;
-import io.aitta.cli.tools.bench.BenchStore;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;

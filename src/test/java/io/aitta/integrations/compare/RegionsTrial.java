@@ -6,9 +6,9 @@ import static io.aitta.proto.v1.ReadConsistency.READ_CONSISTENCY_STRONG;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.bench.BenchStore;
+import io.aitta.bench.Workload;
 import io.aitta.cli.text.Durations;
-import io.aitta.cli.tools.bench.BenchStore;
-import io.aitta.cli.tools.bench.Workload;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.integrations.compare.WanCluster.Place;

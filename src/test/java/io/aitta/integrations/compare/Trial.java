@@ -1,10 +1,10 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.cli.tools.bench.Bench;
-import io.aitta.cli.tools.bench.BenchPlan;
-import io.aitta.cli.tools.bench.BenchReport;
-import io.aitta.cli.tools.bench.BenchStore;
-import io.aitta.cli.tools.bench.Distribution;
+import io.aitta.bench.Bench;
+import io.aitta.bench.BenchPlan;
+import io.aitta.bench.BenchReport;
+import io.aitta.bench.BenchStore;
+import io.aitta.bench.Distribution;
 import io.aitta.integrations.compare.Measurement.Result;
 import java.io.IOException;
 import java.time.Duration;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Commands;
-import io.aitta.kv.Element;
 import io.aitta.kv.MemoryState;
+import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.RedisReply;
 import java.util.Base64;
 import java.util.List;

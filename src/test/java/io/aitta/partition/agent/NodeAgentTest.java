@@ -8,14 +8,14 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.Assignments;
 import io.aitta.partition.replica.Declined;
 import io.aitta.partition.replica.LiveNode;
-import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.Statuses;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.DiskSpace;

@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.raft.Membership;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;

@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.raft.Membership;
 import java.util.List;
 import java.util.Optional;

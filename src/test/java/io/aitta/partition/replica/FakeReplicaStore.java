@@ -2,9 +2,10 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.EffectsCodec;
-import io.aitta.kv.RowReader;
-import io.aitta.kv.Selection;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.rows.Selection;
+import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;

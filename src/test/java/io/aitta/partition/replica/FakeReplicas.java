@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.ReplicaStore;

@@ -2,8 +2,8 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.RowReader;
-import io.aitta.kv.Selection;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.rows.Selection;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;

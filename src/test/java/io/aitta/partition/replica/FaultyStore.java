@@ -2,8 +2,8 @@ package io.aitta.partition.replica;
 
 import com.google.common.reflect.Reflection;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.RowLayout;
-import io.aitta.kv.RowReader;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;

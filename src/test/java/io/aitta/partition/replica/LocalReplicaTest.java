@@ -4,7 +4,7 @@ import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static io.aitta.partition.replica.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.transport.NodeClock;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Operations;
-import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.raft.Input;
 import java.util.ArrayList;
 import java.util.Optional;

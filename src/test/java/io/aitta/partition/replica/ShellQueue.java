@@ -2,10 +2,10 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.KeyHash;
 import io.aitta.kv.Commands;
-import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.PartitionAccess.Rejection;
-import io.aitta.partition.replica.PartitionAccess.Write;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -4,7 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.history.History;
 import io.aitta.history.Linearizability;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.sim.VirtualTime;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.topology.PartitionInfo;

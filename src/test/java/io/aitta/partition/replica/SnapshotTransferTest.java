@@ -4,9 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.agent.NodeAgentClient;
-import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.Resets;
 import io.aitta.partition.watch.ChangeAccess;

@@ -1,7 +1,9 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Selection;
+import io.aitta.kv.rows.Selection;
+import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.partition.replica.requests.Query;
 import io.aitta.proto.record.v1.GetOperation;
 import java.util.List;
 import java.util.concurrent.CompletionStage;

@@ -4,10 +4,10 @@ import static io.aitta.partition.routing.LaneWorld.FIRST;
 
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryPartition;
-import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.PartitionAccess.Wait;
-import io.aitta.partition.replica.PartitionAccess.Write;
-import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.Wait;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Effects;
 import java.util.ArrayList;
 import java.util.HashMap;

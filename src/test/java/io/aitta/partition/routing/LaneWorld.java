@@ -5,7 +5,7 @@ import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.MemoryPartition;
-import io.aitta.kv.SlotRanges;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.sim.VirtualTime;
 import io.aitta.topology.PartitionInfo;

@@ -6,7 +6,7 @@ import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.FakeReplicaStore;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.proto.record.v1.Change;

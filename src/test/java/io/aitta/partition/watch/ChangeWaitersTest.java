@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapPool;
-import io.aitta.partition.replica.ChangeLog.Changed;
-import io.aitta.partition.replica.ChangeLog.Changes;
+import io.aitta.partition.replica.binlog.ChangeLog.Changed;
+import io.aitta.partition.replica.binlog.ChangeLog.Changes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
 import java.util.List;

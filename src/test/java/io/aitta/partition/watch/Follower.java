@@ -1,8 +1,8 @@
 package io.aitta.partition.watch;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySpan;
-import io.aitta.partition.replica.ChangeLog.Changed;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.proto.record.v1.Change;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;

@@ -3,8 +3,8 @@ package io.aitta.storage.rocksdb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.kv.RowLayout;
-import io.aitta.kv.RowReader.NotCached;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowReader.NotCached;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

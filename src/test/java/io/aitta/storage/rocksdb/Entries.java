@@ -3,10 +3,10 @@ package io.aitta.storage.rocksdb;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.SlotRange;
-import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.Evaluator;
-import io.aitta.kv.SlotRanges;
 import io.aitta.kv.TimeLimit;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.SlotRanges;
 import java.util.List;
 
 /** Makes log entries for a store, as its primary would, but without a limit on their size. */

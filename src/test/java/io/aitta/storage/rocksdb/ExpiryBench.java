@@ -2,9 +2,9 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
-import io.aitta.kv.Selection;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.Selection;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -6,10 +6,10 @@ import static io.aitta.storage.rocksdb.Writes.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
-import io.aitta.kv.Selection;
 import io.aitta.kv.TestOperations;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.Selection;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
 import java.nio.file.Path;

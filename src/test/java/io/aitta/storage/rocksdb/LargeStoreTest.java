@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Selection;
+import io.aitta.kv.rows.Selection;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

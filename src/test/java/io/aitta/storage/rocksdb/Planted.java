@@ -2,7 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.kv.RowLayout;
+import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;

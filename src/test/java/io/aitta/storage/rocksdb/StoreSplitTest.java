@@ -10,13 +10,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.EffectsCodec;
-import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
-import io.aitta.kv.RowLayout;
-import io.aitta.kv.Selection;
-import io.aitta.kv.SlotRanges;
 import io.aitta.kv.WrongPartition;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.Selection;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.EntryId;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;

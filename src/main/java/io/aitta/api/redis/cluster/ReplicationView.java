@@ -1,0 +1,125 @@
+package io.aitta.api.redis.cluster;
+
+import io.aitta.api.RoutingTable;
+import io.aitta.api.redis.Client;
+import io.aitta.api.redis.Databases;
+import io.aitta.api.redis.Plan;
+import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.Request;
+import io.aitta.api.redis.cluster.ClusterView.Member;
+import io.aitta.proto.v1.RedisMode;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Presents a table as a Redis master with replicas. SENTINEL, ROLE, HELLO and INFO all use this view, because clients
+ * check Sentinel's reply against the other three. All numbered databases share the view of {@code default}.
+ *
+ * @param master the node shown as the master; null if there is no such table, or none of its voters is reachable
+ * @param replicas the other reachable nodes that have a replica; empty if all nodes are masters
+ * @param allAreMasters whether every node calls itself a master: true for a sharded table, and in the Redis mode
+ *     standalone
+ * @param isCluster whether the table presents itself as a Redis Cluster
+ */
+public record ReplicationView(Member master, List<Member> replicas, boolean allAreMasters, boolean isCluster) {
+    /**
+     * The constant that is reported as every replication offset. It is not 0, because the Lettuce client does not read
+     * from a replica with offset 0.
+     */
+    static final int OFFSET = 1;
+
+    /** @param isExternal see {@link Client#isExternal} */
+    static ReplicationView of(RoutingTable routing, String table, boolean isExternal) {
+        String server = Databases.settingsTableOf(routing, table);
+        if (!routing.hasTable(server)) {
+            return new ReplicationView(null, List.of(), true, false);
+        }
+        var routes = routing.table(server);
+        boolean isStandalone = routes.redisMode() == RedisMode.REDIS_MODE_STANDALONE;
+        boolean isCluster = routes.redisMode() == RedisMode.REDIS_MODE_CLUSTER || routes.isSharded() && !isStandalone;
+        boolean allAreMasters = isStandalone || routes.isSharded();
+        var ranges = new ClusterView(routing.topology(), routing, server, isExternal).ranges();
+        return ranges.isEmpty()
+                ? new ReplicationView(null, List.of(), allAreMasters, isCluster)
+                : new ReplicationView(
+                        ranges.get(0).master(),
+                        allAreMasters ? List.of() : ranges.get(0).replicas(),
+                        allAreMasters,
+                        isCluster);
+    }
+
+    public static ReplicationView of(Request request) {
+        return of(request, request.services.routing().now(), request.client.table());
+    }
+
+    /**
+     * The view for the client of a request, which is assumed to be near this node. It leaves out replicas in other
+     * regions, because clients read from any listed replica, and some clients WAIT for all of them.
+     */
+    static ReplicationView of(Request request, RoutingTable routing, String table) {
+        return of(routing, table, request.client.isExternal)
+                .nearTo(request.services.node().self().value(), routing, Databases.settingsTableOf(routing, table));
+    }
+
+    /** Keeps only the replicas near a node. If there are none, it keeps those in the table's voter zones instead. */
+    ReplicationView nearTo(String node, RoutingTable routing, String table) {
+        var near = replicas.stream()
+                .filter(replica -> routing.areNear(node, replica.id(), table))
+                .toList();
+        var listed = near.isEmpty()
+                ? replicas.stream()
+                        .filter(replica -> routing.isInVoterZones(replica.id(), table))
+                        .toList()
+                : near;
+        return new ReplicationView(master, listed, allAreMasters, isCluster);
+    }
+
+    public boolean isReplica(Request request) {
+        return !allAreMasters
+                && master != null
+                && !master.id().equals(request.services.node().self().value());
+    }
+
+    public String mode() {
+        return isCluster ? "cluster" : "standalone";
+    }
+
+    public static Plan role(Request request) {
+        var view = of(request);
+        if (view.isReplica(request)) {
+            return Reply.of(List.of("slave", view.master.host(), view.master.port(), "connected", OFFSET));
+        }
+        var replicas = view.replicas.stream()
+                .map(replica -> List.of(replica.host(), "" + replica.port(), "" + OFFSET))
+                .toList();
+        return Reply.of(List.of("master", OFFSET, replicas));
+    }
+
+    /** The Replication section of INFO. */
+    public Map<String, Object> info(Request request) {
+        var lines = new LinkedHashMap<String, Object>();
+        if (isReplica(request)) {
+            lines.put("role", "slave");
+            lines.put("master_host", master.host());
+            lines.put("master_port", master.port());
+            lines.put("master_link_status", "up");
+            lines.put("master_sync_in_progress", 0);
+            lines.put("slave_repl_offset", OFFSET);
+            lines.put("slave_read_only", 0);
+            lines.put("connected_slaves", 0);
+        } else {
+            lines.put("role", "master");
+            lines.put("connected_slaves", replicas.size());
+            for (int i = 0; i < replicas.size(); i++) {
+                var replica = replicas.get(i);
+                lines.put(
+                        "slave" + i,
+                        "ip=" + replica.host() + ",port=" + replica.port() + ",state=online,offset=" + OFFSET
+                                + ",lag=0");
+            }
+        }
+        lines.put("master_repl_offset", OFFSET);
+        return lines;
+    }
+}

@@ -1,0 +1,259 @@
+package io.aitta.api.redis.cluster;
+
+import com.google.protobuf.ByteString;
+import io.aitta.api.Routing;
+import io.aitta.api.RoutingTable;
+import io.aitta.api.redis.Client;
+import io.aitta.api.redis.Databases;
+import io.aitta.api.redis.Plan;
+import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.Request;
+import io.aitta.api.redis.cluster.ClusterView.Member;
+import io.aitta.api.redis.commands.ServerCommands;
+import io.aitta.api.redis.push.Subscriptions;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.ReservedChannels;
+import io.aitta.proto.record.v1.Publication;
+import io.aitta.proto.v1.Role;
+import io.aitta.proto.v1.TransferPrimaryRequest;
+import io.aitta.security.AuditLog;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/**
+ * Lets clients use this node as a Redis Sentinel. It does no monitoring and holds no elections: it reports what the
+ * topology says. Each table is a master name. Any valid token may query it, just as any token may read the topology.
+ *
+ * <p>The Sentinel port and the Redis port both respond to SENTINEL. The Sentinel port lists the other nodes' Sentinel
+ * ports as its fellow Sentinels, and the Redis port lists their Redis ports. So a client is never sent to a port that
+ * its firewall may block. Thread-safe.
+ */
+public final class Sentinel {
+    /** The mode and the role that the Sentinel port reports. */
+    public static final String MODE = "sentinel";
+
+    private static final String ALIAS = "mymaster";
+
+    /** The clients that are told the same address for a master name. */
+    private record Audience(String name, boolean isExternal) {}
+
+    private final Routing tables;
+    private final List<Subscriptions> subscriptions;
+    /** The last known master of each name. */
+    private final Map<Audience, Member> announced = new HashMap<>();
+
+    /** @param subscriptions the subscriptions of the Redis port and those of the Sentinel port */
+    Sentinel(Routing tables, List<Subscriptions> subscriptions) {
+        this.tables = tables;
+        this.subscriptions = subscriptions;
+    }
+
+    /** Publishes +switch-master to this node's subscribers, for each master that has changed since the last call. */
+    synchronized void announce() {
+        var routing = tables.now();
+        announced.keySet().removeIf(known -> !routing.hasTable(tableOf(known.name())));
+        names(routing).forEach(name -> {
+            announce(routing, new Audience(name, false));
+            announce(routing, new Audience(name, true));
+        });
+    }
+
+    private void announce(RoutingTable routing, Audience to) {
+        var master =
+                ReplicationView.of(routing, tableOf(to.name()), to.isExternal()).master();
+        var old = master == null ? null : announced.put(to, master);
+        if (old != null && !old.equals(master)) {
+            String text = to.name() + " " + old.host() + " " + old.port() + " " + master.host() + " " + master.port();
+            var message = Publication.newBuilder()
+                    .setChannel(ReservedChannels.SWITCH_MASTER)
+                    .setPayload(ByteString.copyFromUtf8(text));
+            subscriptions.forEach(ofPort -> ofPort.deliver(
+                    Subscriptions.NO_TABLE, message.build(), client -> client.isExternal == to.isExternal()));
+        }
+    }
+
+    private static Stream<String> names(RoutingTable routing) {
+        return Stream.concat(Stream.of(ALIAS), routing.tables().stream().map(table -> table.name()))
+                .filter(name -> !name.startsWith("_") && routing.hasTable(tableOf(name)))
+                .distinct()
+                .sorted();
+    }
+
+    private static String tableOf(String name) {
+        return name.equals(ALIAS) ? Client.DEFAULT_TABLE : name;
+    }
+
+    /** ROLE on the Sentinel port. */
+    public static Plan role(Request request) {
+        var routing = request.services.routing().now();
+        return Reply.lazy(() -> Reply.of(List.of(MODE, names(routing).toList())));
+    }
+
+    /** The Sentinel section of INFO, which only the Sentinel port has. */
+    public static Map<String, Object> info(Request request) {
+        var routing = request.services.routing().now();
+        long sentinels = others(request, routing).count() + 1;
+        var masters = new LinkedHashMap<String, Object>();
+        names(routing).forEach(name -> {
+            var view = ReplicationView.of(request, routing, tableOf(name));
+            if (view.master() != null) {
+                masters.put(
+                        "master" + masters.size(),
+                        "name=" + name + ",status=" + (routing.isCutOff() ? "sdown" : "ok") + ",address="
+                                + view.master().endpoint() + ",slaves="
+                                + view.replicas().size() + ",sentinels=" + sentinels);
+            }
+        });
+        var lines = new LinkedHashMap<String, Object>();
+        lines.put("sentinel_masters", masters.size());
+        lines.put("sentinel_tilt", 0);
+        lines.putAll(masters);
+        return lines;
+    }
+
+    public static Plan sentinel(Request request) {
+        var routing = request.services.routing().now();
+        return switch (request.word(1)) {
+            case "MYID" -> Reply.bulk(ClusterView.nameOf(self(request)));
+            case "MASTERS" ->
+                Reply.lazy(() -> Reply.of(names(routing)
+                        .filter(name -> ReplicationView.of(routing, tableOf(name), request.client.isExternal)
+                                        .master()
+                                != null)
+                        .map(name -> master(request, routing, name))
+                        .toList()));
+            case "GET-MASTER-ADDR-BY-NAME" -> {
+                ServerCommands.requireSize(request, 3);
+                if (!routing.hasTable(tableOf(request.text(2)))) {
+                    yield Reply.NIL_ARRAY;
+                }
+                var master = view(request, routing).master();
+                requireMajority(routing);
+                yield Reply.of(List.of(master.host(), "" + master.port()));
+            }
+            case "MASTER" -> {
+                view(request, routing);
+                yield Reply.of(master(request, routing, request.text(2)));
+            }
+            case "REPLICAS", "SLAVES" -> {
+                var view = view(request, routing);
+                yield Reply.of(view.replicas().stream()
+                        .map(replica -> replica(replica, view.master()))
+                        .toList());
+            }
+            case "SENTINELS" -> {
+                view(request, routing);
+                yield Reply.of(others(request, routing)
+                        .map(other -> instance(
+                                other.name(),
+                                other,
+                                routing.isReachable(other.id()) ? "sentinel" : "s_down,sentinel,disconnected"))
+                        .toList());
+            }
+            case "CKQUORUM" -> {
+                view(request, routing);
+                requireMajority(routing);
+                yield Reply.status("OK this node reaches a majority of the nodes");
+            }
+            case "FAILOVER" -> failover(request, routing);
+            default -> throw request.unknownSubcommand();
+        };
+    }
+
+    /** The view of the master name in the request. Throws if there is no such table, or no reachable voter. */
+    private static ReplicationView view(Request request, RoutingTable routing) {
+        ServerCommands.requireSize(request, 3);
+        String table = tableOf(request.text(2));
+        if (table.startsWith("_") || !routing.hasTable(table)) {
+            throw new RedisException("ERR No such master with that name");
+        }
+        var view = ReplicationView.of(request, routing, table);
+        if (view.master() == null) {
+            throw new RedisException("NOQUORUM no voter of the table '" + table + "' can be reached");
+        }
+        return view;
+    }
+
+    /**
+     * Throws if this node is cut off, because its topology is then probably stale. The error makes clients ask the next
+     * Sentinel.
+     */
+    private static void requireMajority(RoutingTable routing) {
+        if (routing.isCutOff()) {
+            throw new RedisException("NOQUORUM this node does not reach a majority of the nodes; ask another one");
+        }
+    }
+
+    private static String self(Request request) {
+        return request.services.node().self().value();
+    }
+
+    private static Stream<Member> others(Request request, RoutingTable routing) {
+        return routing.topology().getNodesList().stream()
+                .filter(node -> !node.getId().equals(self(request)))
+                .flatMap(node -> request.client.isOnSentinelPort
+                        ? ClusterView.sentinel(node, request.client.isExternal).stream()
+                        : ClusterView.member(node, request.client.isExternal).stream());
+    }
+
+    private static Map<String, String> instance(String name, Member member, String flags) {
+        var fields = new LinkedHashMap<String, String>();
+        fields.put("name", name);
+        fields.put("ip", member.host());
+        fields.put("port", "" + member.port());
+        fields.put("runid", member.name());
+        fields.put("flags", flags);
+        return fields;
+    }
+
+    private static Map<String, String> master(Request request, RoutingTable routing, String name) {
+        var view = ReplicationView.of(request, routing, tableOf(name));
+        long others = others(request, routing).count();
+        var fields = instance(name, view.master(), routing.isCutOff() ? "s_down,master" : "master");
+        fields.put("role-reported", "master");
+        fields.put("num-slaves", "" + view.replicas().size());
+        fields.put("num-other-sentinels", "" + others);
+        fields.put("quorum", "" + ((others + 1) / 2 + 1));
+        return fields;
+    }
+
+    private static Map<String, String> replica(Member replica, Member master) {
+        var fields = instance(replica.endpoint(), replica, "slave");
+        fields.put("role-reported", "slave");
+        fields.put("master-link-status", "ok");
+        fields.put("master-host", master.host());
+        fields.put("master-port", "" + master.port());
+        fields.put("slave-repl-offset", "" + ReplicationView.OFFSET);
+        return fields;
+    }
+
+    /**
+     * SENTINEL FAILOVER: transfers the primary of the partition that owns slot 0 to another voter. As in Redis, OK does
+     * not promise that the transfer is complete.
+     */
+    private static Plan failover(Request request, RoutingTable routing) {
+        var services = request.services;
+        var master = view(request, routing).master();
+        String table = Databases.settingsTableOf(routing, tableOf(request.text(2)));
+        services.permissions().require(request, caller -> caller.requireEverywhere(io.aitta.security.Role.ADMIN));
+        int partition = routing.table(table).slots().partitionOfSlot(0);
+        String target = routing.table(table).replicasOf(partition).stream()
+                .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)
+                .map(replica -> replica.getNode())
+                .filter(node -> !node.equals(master.id()))
+                .findFirst()
+                .orElseThrow(() -> new RedisException("NOGOODSLAVE No suitable replica to promote"));
+        var transfer = TransferPrimaryRequest.newBuilder()
+                .setTable(table)
+                .setPartition(partition)
+                .setNode(target)
+                .build();
+        return new Plan.Async(() -> services.admin().transferPrimary(transfer).thenApply(accepted -> {
+            services.permissions().auditChange(request, AuditLog.text(transfer));
+            return Reply.OK;
+        }));
+    }
+}

@@ -1,0 +1,74 @@
+package io.aitta.api.redis.commands;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import io.aitta.api.redis.CommandPlanner;
+import io.aitta.api.redis.Cursors;
+import io.aitta.api.redis.Plan;
+import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.Request;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.ScanOptions;
+import io.aitta.proto.v1.RedisReply;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The HSCAN command. Its cursors need the node's {@link Cursors}, which a replica cannot use, so it is implemented here
+ * by reading pages of HGETALL or HKEYS.
+ */
+public final class HashScans {
+    private static final long DEFAULT_PAGE = 10;
+    private static final int LARGEST_PAGE = 10_000;
+
+    /** Redis returns a hash of up to this many fields in one page, whatever the COUNT, and programs rely on that. */
+    private static final int SMALL_HASH = 512;
+
+    private HashScans() {}
+
+    private static CommandPlanner read(Request request, boolean withValues) {
+        return new CommandPlanner(
+                request, DataCommands.named(withValues ? "hgetall" : "hkeys"), List.of(request.bytes(1)));
+    }
+
+    public static Plan scan(Request request) {
+        var options = ScanOptions.read(request, 3, true);
+        String scope = request.client.table() + '\0' + request.text(1);
+        var services = request.services;
+        var found = services.cursors().find(scope, ScanOptions.cursor(request, 2), !request.isQueued());
+        if (found.isDone()) {
+            return scan(request, options, scope, found.join());
+        }
+        // The position must be fetched from another node, so the page is read outside the connection's partition queue.
+        // It may therefore run concurrently with pipelined writes, which is allowed for any page after the first.
+        var level = request.client.levelOfKeyReads();
+        var pinned = request.in(request.table());
+        return new Plan.Async(() -> found.thenApply(from -> scan(pinned, options, scope, from))
+                .thenCompose(page -> services.steps()
+                        .readAll(page.steps(), level, services.deadline())
+                        .thenApply(done -> (Reply) page.next())));
+    }
+
+    private static Plan.Keyed scan(Request request, ScanOptions options, String scope, Cursors.Position from) {
+        int count = (int) Math.min(options.count(DEFAULT_PAGE), LARGEST_PAGE);
+        int toRead = from.after() == null ? Math.max(count, SMALL_HASH) : count;
+        return new Plan.Keyed(List.of(read(request, !options.namesOnly()).page(from.after(), toRead)), replies -> {
+            var page = replies.get(0);
+            var texts = Lists.transform(page.getElementsList(), RedisReply::getText);
+            var fields = Lists.partition(texts, options.namesOnly() ? 1 : 2);
+            long next = 0;
+            if (page.hasNext()) {
+                fields = fields.subList(0, Math.min(count, fields.size()));
+                var lastName = fields.get(fields.size() - 1).get(0);
+                next = request.services.cursors().keep(scope, from.movedTo(0, lastName));
+            }
+            var found = new ArrayList<ByteString>();
+            for (var field : fields) {
+                if (options.matches(field.get(0))) {
+                    found.addAll(field);
+                }
+            }
+            return Reply.value(ScanOptions.reply(next, found));
+        });
+    }
+}

@@ -1,0 +1,281 @@
+package io.aitta.api.redis.commands;
+
+import com.google.protobuf.ByteString;
+import io.aitta.api.redis.Command;
+import io.aitta.api.redis.CommandTable;
+import io.aitta.api.redis.Databases;
+import io.aitta.api.redis.Plan;
+import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.Request;
+import io.aitta.api.redis.cluster.WaitCommand;
+import io.aitta.api.redis.push.KeyspaceEvents;
+import io.aitta.api.redis.push.KeyspaceNotifications;
+import io.aitta.api.scripts.ScriptRegistry;
+import io.aitta.kv.redis.Glob;
+import io.aitta.kv.redis.Numbers;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.Role;
+import io.aitta.proto.v1.TableOptions;
+import io.aitta.security.AuditLog;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
+import java.util.stream.Collectors;
+
+/** Commands about the server as a whole. */
+public final class ServerCommands {
+    /** The Redis version that Aitta reports. Clients use it to decide which commands to send. */
+    public static final String REDIS_VERSION = "7.4.0";
+
+    private static final String SLOW_THRESHOLD = "slowlog-log-slower-than";
+    private static final String SLOW_CAPACITY = "slowlog-max-len";
+
+    private ServerCommands() {}
+
+    public static void requireSize(Request request, int size) {
+        if (request.size() != size) {
+            throw request.wrongSubcommandArity();
+        }
+    }
+
+    // ---- COMMAND ----------------------------------------------------------------------------------------------------
+
+    public static Plan command(Request request, CommandTable commands) {
+        if (request.size() == 1 || request.size() == 2 && request.word(1).equals("INFO")) {
+            return Reply.lazy(() -> Reply.array(
+                    commands.all().stream().map(ServerCommands::described).toList()));
+        }
+        return switch (request.word(1)) {
+            case "COUNT" -> Reply.integer(commands.all().size());
+            case "LIST" -> names(request, commands);
+            case "INFO" ->
+                Reply.array(request.from(2).stream()
+                        .map(name -> commands.find(name.toStringUtf8().toLowerCase(Locale.ROOT))
+                                .map(command -> Reply.lazy(() -> described(command)))
+                                .orElse(Reply.NIL_ARRAY))
+                        .toList());
+            case "GETKEYS" -> keysOf(request, commands);
+            // Aitta has no command documentation to return. redis-cli works without it, but shows no hints.
+            case "DOCS" -> Reply.of(Map.of());
+            default -> throw request.unknownSubcommand();
+        };
+    }
+
+    private static Plan names(Request request, CommandTable commands) {
+        if (request.size() > 2) {
+            throw new RedisException("ERR COMMAND LIST has no filters here; call it without arguments");
+        }
+        return Reply.lazy(
+                () -> Reply.of(commands.all().stream().map(Command::name).toList()));
+    }
+
+    private static Plan keysOf(Request request, CommandTable commands) {
+        if (request.size() < 3) {
+            throw request.wrongSubcommandArity();
+        }
+        var arguments = request.from(2).stream().map(ByteString::toByteArray).toList();
+        var command = commands.find(request.text(2).toLowerCase(Locale.ROOT))
+                .orElseThrow(() -> new RedisException("ERR Invalid command specified"));
+        var inner = new Request(command, request.client, request.services, arguments);
+        if (!command.takes(inner.size())) {
+            throw new RedisException("ERR Invalid number of arguments specified for command");
+        }
+        var keys = command.keysOf(inner);
+        if (keys.isEmpty() && !ScriptRegistry.isEval(command.name())) {
+            throw new RedisException("ERR The command has no key arguments");
+        }
+        return Reply.bulks(keys.stream().map(inner::bytes).toList());
+    }
+
+    private static Reply described(Command command) {
+        var flags = command.flags().stream().map(Reply::status).toList();
+        var keys = command.keys();
+        int step = keys.first() == 0 ? 0 : keys.step();
+        // The last four elements are empty: ACL categories, tips, key specifications and subcommands.
+        var none = List.of();
+        return Reply.of(List.of(
+                command.name(), command.arity(), flags, keys.first(), keys.last(), step, none, none, none, none));
+    }
+
+    // ---- CONFIG -----------------------------------------------------------------------------------------------------
+
+    /** The settings that Redis clients ask for. The node's own settings are in its configuration. */
+    private static Map<String, String> settings(Request request) {
+        var settings = new LinkedHashMap<String, String>();
+        settings.put("appendfsync", "always");
+        settings.put("appendonly", "yes");
+        settings.put("databases", Integer.toString(Databases.TABLES.size()));
+        settings.put("latency-monitor-threshold", "0");
+        settings.put("maxclients", Integer.toString(request.services.clients().limit()));
+        settings.put("maxmemory", "0");
+        settings.put("maxmemory-policy", "noeviction");
+        settings.put(
+                KeyspaceEvents.SETTING,
+                Databases.keyspaceEvents(request.services.routing().now(), request.client.table())
+                        .toString());
+        settings.put(
+                "proto-max-bulk-len", Integer.toString(request.services.limits().valueBytes()));
+        settings.put("save", "");
+        var slowLog = request.services.node().metrics().slowLog();
+        settings.put(SLOW_THRESHOLD, Long.toString(slowLog.thresholdNanos() / 1000));
+        settings.put(SLOW_CAPACITY, Integer.toString(slowLog.capacity()));
+        settings.put("timeout", "0");
+        return settings;
+    }
+
+    public static Plan config(Request request) {
+        switch (request.word(1)) {
+            case "GET" -> {
+                if (request.size() < 3) {
+                    throw request.wrongSubcommandArity();
+                }
+                var settings = settings(request);
+                // Compile one pattern at a time, because a compiled pattern is 80 times as large as its text.
+                var names = request.from(2).stream()
+                        .map(pattern -> new Glob(
+                                pattern.toStringUtf8().toLowerCase(Locale.ROOT).getBytes(StandardCharsets.UTF_8)))
+                        .flatMap(pattern -> settings.keySet().stream()
+                                .filter(name -> pattern.matches(name.getBytes(StandardCharsets.UTF_8))))
+                        .collect(Collectors.toSet());
+                settings.keySet().retainAll(names);
+                return Reply.of(settings);
+            }
+            case "SET" -> {
+                return setConfig(request);
+            }
+            case "RESETSTAT" -> {
+                requireSize(request, 2);
+                requireNodeAdmin(request);
+                request.services.statistics().reset();
+                request.services.permissions().auditChange(request, "resetstat");
+                return Reply.OK;
+            }
+            default -> throw request.unknownSubcommand();
+        }
+    }
+
+    /**
+     * CONFIG SET. Only the settings of keyspace notifications and of the slow log can be changed. Setting any other
+     * succeeds only if the new value equals the current one.
+     */
+    private static Plan setConfig(Request request) {
+        if (request.size() < 4 || request.size() % 2 != 0) {
+            throw request.wrongSubcommandArity();
+        }
+        var settings = settings(request);
+        Plan plan = Reply.OK;
+        var changes = new ArrayList<Runnable>();
+        for (int i = 2; i < request.size(); i += 2) {
+            String name = request.text(i).toLowerCase(Locale.ROOT);
+            if (name.equals(KeyspaceEvents.SETTING)) {
+                plan = setKeyspaceEvents(request, request.text(i + 1));
+            } else if (name.equals(SLOW_THRESHOLD) || name.equals(SLOW_CAPACITY)) {
+                changes.add(slowLogChange(request, name, request.bytes(i + 1)));
+            } else if (!request.text(i + 1).equals(settings.get(name))) {
+                throw setFailed(name, "change the node's configuration file instead");
+            }
+        }
+        changes.forEach(Runnable::run);
+        return plan;
+    }
+
+    private static RedisException setFailed(String name, String reason) {
+        return new RedisException("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + reason);
+    }
+
+    private static void requireNodeAdmin(Request request) {
+        request.services
+                .permissions()
+                .require(request, caller -> caller.requireEverywhere(io.aitta.security.Role.ADMIN));
+    }
+
+    /** Validates a new value of a slow log setting, and returns the action that applies it until the node stops. */
+    private static Runnable slowLogChange(Request request, String name, ByteString text) {
+        requireNodeAdmin(request);
+        var log = request.services.node().metrics().slowLog();
+        long value =
+                Numbers.read(text).orElseThrow(() -> setFailed(name, "argument couldn't be parsed into an integer"));
+        if (name.equals(SLOW_CAPACITY) && (value < 0 || value > log.maxCapacity())) {
+            throw setFailed(name, "argument must be between 0 and " + log.maxCapacity() + " (aitta.slow-log.entries)");
+        }
+        return () -> {
+            if (name.equals(SLOW_CAPACITY)) {
+                log.setCapacity((int) value);
+            } else {
+                log.setThresholdNanos(TimeUnit.MICROSECONDS.toNanos(value));
+            }
+            request.services.permissions().auditChange(request, name + " " + value);
+        };
+    }
+
+    private static Plan setKeyspaceEvents(Request request, String flags) {
+        var services = request.services;
+        String table = Databases.settingsTableOf(services.routing().now(), request.client.table());
+        services.permissions().requireAdmin(request, table);
+        if (flags.contains("n") || flags.contains("m")) {
+            throw setFailed(
+                    KeyspaceEvents.SETTING, "the events 'new' (n) and 'keymiss' (m) are not supported; leave them out");
+        }
+        var alter = AlterTableRequest.newBuilder()
+                .setName(table)
+                .setOptions(TableOptions.newBuilder().setKeyspaceEvents(flags))
+                .build();
+        return new Plan.Async(() -> services.admin().alterTable(alter).thenCompose(altered -> {
+            services.permissions().auditChange(request, AuditLog.text(alter));
+            return KeyspaceNotifications.awaitAllNodes(request).thenApply(inEffect -> Reply.OK);
+        }));
+    }
+
+    // ---- INFO and others --------------------------------------------------------------------------------------------
+
+    public static Plan info(Request request) {
+        var info = new ServerInfo(request);
+        return new Plan.Async(() -> info.sections().thenApply(text -> to -> to.verbatim(text)));
+    }
+
+    /**
+     * Returns the number of replicas, besides the primary, that are guaranteed to have the client's writes. Every
+     * acknowledged write is on a majority, so only a client that asks for more has to wait.
+     */
+    public static Plan waitForReplicas(Request request) {
+        return waitForReplicas(request, 1, Reply::integer);
+    }
+
+    /** Every replica fsyncs a write before it acknowledges it, so this is WAIT with another form of reply. */
+    public static Plan waitForFsync(Request request) {
+        if (request.integer(1) != 0 && request.integer(1) != 1) {
+            throw new RedisException("ERR value is out of range, value must between 0 and 1");
+        } else if (request.integer(2) < 0) {
+            throw new RedisException("ERR value is out of range, must be positive");
+        }
+        return waitForReplicas(request, 2, replicas -> Reply.of(List.of(1, replicas)));
+    }
+
+    /** @param position the position of the argument with the number of replicas; the timeout is the next argument */
+    private static Plan waitForReplicas(Request request, int position, LongFunction<Reply> toReply) {
+        long wanted = request.integer(position);
+        long timeoutMillis = request.integer(position + 1);
+        if (timeoutMillis < 0) {
+            throw new RedisException("ERR timeout is negative");
+        }
+        int voters = request.services.node().topology().current().getPartitionsList().stream()
+                .filter(partition -> partition.getTable().equals(request.client.table()))
+                .mapToInt(partition -> (int) partition.getReplicasList().stream()
+                        .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)
+                        .count())
+                .min()
+                .orElse(1);
+        return WaitCommand.plan(request, wanted, timeoutMillis, voters / 2, toReply);
+    }
+
+    /** Every acknowledged write is on disk, so the last save is always now. */
+    public static Plan lastSave(Request request) {
+        return Reply.integer(request.services.node().partitions().nowMillis() / 1000);
+    }
+}

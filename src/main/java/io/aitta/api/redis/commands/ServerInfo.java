@@ -1,0 +1,199 @@
+package io.aitta.api.redis.commands;
+
+import io.aitta.api.redis.Client;
+import io.aitta.api.redis.Databases;
+import io.aitta.api.redis.Request;
+import io.aitta.api.redis.Waiter;
+import io.aitta.api.redis.cluster.ReplicationView;
+import io.aitta.api.redis.cluster.Sentinel;
+import io.aitta.api.redis.push.Subscription;
+import io.aitta.api.redis.resp.Errors;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.security.Role;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * The reply to INFO, with the values that tools for Redis expect. {@code aitta info} shows the state of the cluster in
+ * detail.
+ */
+final class ServerInfo {
+    private static final Set<String> ALL = Set.of("ALL", "EVERYTHING");
+
+    /**
+     * How long INFO waits for the primaries' key counts before it asks any replica. Health checks and connecting
+     * clients send INFO, so it must not wait for a failover.
+     */
+    private static final Duration PRIMARY_TIMEOUT = Duration.ofMillis(500);
+
+    /** The memory that is charged for each INFO reply, because a transaction may contain thousands of them. */
+    private static final int HEAP_BYTES = 16 << 10;
+
+    private final Request request;
+    private final Set<String> wanted;
+    private final StringBuilder text = new StringBuilder();
+
+    ServerInfo(Request request) {
+        this.request = request;
+        this.wanted = IntStream.range(1, request.size()).mapToObj(request::word).collect(Collectors.toSet());
+    }
+
+    CompletionStage<String> sections() {
+        request.client.collected().require(HEAP_BYTES);
+        var clients = request.services.clients();
+        section("Server", server());
+        section(
+                "Clients",
+                Map.of(
+                        "connected_clients",
+                        clients.count(),
+                        "maxclients",
+                        clients.limit(),
+                        "blocked_clients",
+                        clients.all().stream()
+                                .filter(client -> client.blockedBy() != null)
+                                .count(),
+                        "tracking_clients",
+                        clients.all().stream()
+                                .filter(client -> client.tracker() != null)
+                                .count(),
+                        "total_blocking_keys",
+                        blockingKeys(waiter -> true),
+                        "total_blocking_keys_on_nokey",
+                        blockingKeys(waiter -> waiter.request.command.name().equals("xreadgroup"))));
+        if (request.client.isOnSentinelPort) {
+            section("CPU", ProcessInfo.cpu());
+            section("Sentinel", Sentinel.info(request));
+            return CompletableFuture.completedFuture(finish());
+        }
+        section("Memory", memory());
+        section("Persistence", Map.of("loading", 0, "aof_enabled", 1));
+        section("Stats", stats());
+        var replication = ReplicationView.of(request);
+        section("Replication", replication.info(request));
+        section("CPU", ProcessInfo.cpu());
+        section("Commandstats", request.services.statistics().commands());
+        section("Errorstats", request.services.statistics().errors());
+        section("Cluster", Map.of("cluster_enabled", replication.isCluster() ? 1 : 0));
+        return keyspace().thenApply(lines -> {
+            section("Keyspace", lines);
+            return finish();
+        });
+    }
+
+    private String finish() {
+        request.client.collected().require(Math.max(0, text.length() - HEAP_BYTES));
+        return text.toString();
+    }
+
+    private long blockingKeys(Predicate<Waiter> filter) {
+        return request.services.clients().all().stream()
+                .map(Client::blockedBy)
+                .filter(waiter -> waiter != null && filter.test(waiter))
+                .flatMap(waiter -> waiter.blocking.keys().stream()
+                        .map(key -> Map.entry(waiter.request.table().name(), key)))
+                .distinct()
+                .count();
+    }
+
+    private Map<String, Object> server() {
+        long seconds = (System.currentTimeMillis() - request.services.clients().sinceMillis()) / 1000;
+        String address = request.client.localAddress;
+        var server = new LinkedHashMap<String, Object>();
+        server.put("redis_version", ServerCommands.REDIS_VERSION);
+        server.put(
+                "redis_mode",
+                request.client.isOnSentinelPort
+                        ? Sentinel.MODE
+                        : ReplicationView.of(request).mode());
+        server.put("server_name", "aitta");
+        server.put("aitta_node", request.services.node().self().value());
+        server.put(
+                "aitta_cluster_id", request.services.node().topology().current().getClusterId());
+        server.put("os", System.getProperty("os.name"));
+        server.put("arch_bits", 64);
+        server.put("process_id", ProcessHandle.current().pid());
+        server.put("tcp_port", address.substring(address.lastIndexOf(':') + 1));
+        server.put("uptime_in_seconds", seconds);
+        server.put("uptime_in_days", seconds / 86_400);
+        return server;
+    }
+
+    private Map<String, ?> memory() {
+        var memory = ProcessInfo.memory();
+        memory.put("number_of_cached_scripts", request.services.scripts().cachedCount());
+        memory.put("maxmemory", 0);
+        memory.put("maxmemory_policy", "noeviction");
+        return memory;
+    }
+
+    private Map<String, ?> stats() {
+        var subscriptions = request.services.subscriptions();
+        var stats = request.services.statistics().totals();
+        stats.put("evicted_keys", 0);
+        stats.put("pubsub_channels", subscriptions.count(Subscription.Kind.CHANNEL));
+        stats.put("pubsub_patterns", subscriptions.count(Subscription.Kind.PATTERN));
+        stats.put("pubsubshard_channels", subscriptions.count(Subscription.Kind.SHARD));
+        stats.putAll(request.services.tracking().statistics());
+        return stats;
+    }
+
+    private CompletionStage<Map<String, String>> keyspace() {
+        CompletionStage<Map<String, String>> all = CompletableFuture.completedFuture(new LinkedHashMap<>());
+        if (!isWanted("Keyspace")) {
+            return all;
+        }
+        for (var table : Databases.all(request, Role.READ_ONLY)) {
+            String name = "db" + Databases.numberOf(table.name());
+            all = all.thenCombine(keysOf(request.in(table), name), (lines, line) -> {
+                lines.putAll(line);
+                return lines;
+            });
+        }
+        return all;
+    }
+
+    /**
+     * Builds a database's line of the Keyspace section, or no line if the database is empty. It asks the primaries for
+     * the counts, and falls back to any replicas.
+     */
+    private static CompletionStage<Map<String, String>> keysOf(Request inTable, String name) {
+        return ScanCommands.count(inTable, ReadLevel.STRONG, System.nanoTime() + PRIMARY_TIMEOUT.toNanos())
+                .exceptionallyCompose(
+                        unavailable -> ScanCommands.count(inTable, ReadLevel.EVENTUAL, inTable.services.deadline()))
+                .handle((total, failure) -> {
+                    if (failure != null) {
+                        return Map.of(
+                                "uncounted_" + name, Errors.of(failure).reason().name());
+                    }
+                    String line = "keys=" + total.keys() + ",expires=" + total.expiring() + ",avg_ttl="
+                            + total.meanTtlMillis();
+                    return total.keys() == 0 ? Map.of() : Map.of(name, line);
+                });
+    }
+
+    private boolean isWanted(String section) {
+        return (wanted.isEmpty() || wanted.contains("DEFAULT")) && !section.equals("Commandstats")
+                || wanted.contains(section.toUpperCase(Locale.ROOT))
+                || wanted.stream().anyMatch(ALL::contains);
+    }
+
+    private void section(String name, Map<String, ?> lines) {
+        if (!isWanted(name)) {
+            return;
+        }
+        if (text.length() > 0) {
+            text.append("\r\n");
+        }
+        text.append("# ").append(name).append("\r\n");
+        lines.forEach((key, value) -> text.append(key).append(':').append(value).append("\r\n"));
+    }
+}

@@ -1,0 +1,119 @@
+package io.aitta.api.redis.commands;
+
+import io.aitta.api.redis.Plan;
+import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.Request;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.types.Chunks;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * The DBSIZE command. A partition's count is exact only if it has few keys, so a larger table must be scanned.
+ * Dashboards and health checks poll this command, so a node runs only one scan of a table at a time. All callers that
+ * arrive during a scan share the following scan.
+ *
+ * <p>The store keeps no count, because every SET would then have to read whether its key exists. So a table that is too
+ * large to scan gets an error, unless the operator has chosen estimates. Thread-safe.
+ */
+public final class SizeCommand {
+    /**
+     * An upper bound on the speed of a scan. If a table cannot be counted within the deadline even at this speed,
+     * DBSIZE fails without scanning.
+     */
+    private static final long MAX_KEYS_PER_SECOND = 1_000_000;
+
+    /** The same kind of bound in bytes. A scan reads the values too, except for the chunks of large strings. */
+    private static final long MAX_BYTES_PER_SECOND = 1L << 30;
+
+    private static final String ADVICE = "DBSIZE counts them all. INFO keyspace has an estimate, and DBSIZE replies"
+            + " with that estimate if aitta.redis.estimate-dbsize is on";
+
+    private final boolean estimates;
+
+    /**
+     * The tables that are being scanned, by their first partition. The value is the result of the following scan, or null
+     * while nobody waits for one. Guarded by {@code this}.
+     */
+    private final Map<PartitionId, CompletableFuture<Long>> nextScans = new HashMap<>();
+
+    /** @param estimates whether to reply with the estimate of a large table, instead of scanning it */
+    public SizeCommand(boolean estimates) {
+        this.estimates = estimates;
+    }
+
+    public static Plan dbsize(Request request) {
+        return request.services.size().plan(request);
+    }
+
+    private Plan plan(Request request) {
+        var table = request.table().id(0);
+        return new Plan.Async(() -> ScanCommands.count(request, ReadLevel.STRONG, request.services.deadline())
+                .thenCompose(total -> {
+                    if (total.exact() || estimates) {
+                        return CompletableFuture.completedFuture(total.keys());
+                    } else if (isTooLargeToScan(total, request.services.node().deadline())) {
+                        throw RedisException.limit("the table has about " + total.keys() + " keys: " + ADVICE);
+                    }
+                    return joinNextScan(table, request);
+                })
+                .thenApply(Reply::integer));
+    }
+
+    private static boolean isTooLargeToScan(Estimate total, Duration deadline) {
+        double seconds = deadline.toMillis() / 1e3;
+        long scannedBytes = Math.min(total.bytes(), total.keys() * Chunks.MAX_UNCHUNKED);
+        return total.keys() > MAX_KEYS_PER_SECOND * seconds || scannedBytes > MAX_BYTES_PER_SECOND * seconds;
+    }
+
+    /**
+     * Returns the result of a scan that starts now, or after the one in progress. A new caller cannot share the scan in
+     * progress, because that scan may miss the caller's latest writes.
+     */
+    private CompletableFuture<Long> joinNextScan(PartitionId table, Request request) {
+        synchronized (this) {
+            if (nextScans.containsKey(table)) {
+                return nextScans.computeIfAbsent(table, nobodyWaits -> new CompletableFuture<>());
+            }
+            nextScans.put(table, null);
+        }
+        var result = new CompletableFuture<Long>();
+        scan(table, request, result);
+        return result;
+    }
+
+    private void scan(PartitionId table, Request request, CompletableFuture<Long> result) {
+        long deadlineNanos = request.services.deadline();
+        var keys = new AtomicLong();
+        CompletableFuture.completedFuture(null)
+                .thenComposeAsync(
+                        begun -> ScanCommands.visitAll(request, ReadLevel.STRONG, KeySpan.ALL, rows -> {
+                            ScanCommands.requireTime(deadlineNanos, ADVICE);
+                            keys.addAndGet(rows.size());
+                        }),
+                        request.services.steps().tasks())
+                .whenComplete((done, failure) -> {
+                    if (failure == null) {
+                        result.complete(keys.get());
+                    } else {
+                        result.completeExceptionally(failure);
+                    }
+                    continueAfterScan(table, request);
+                });
+    }
+
+    private synchronized void continueAfterScan(PartitionId table, Request request) {
+        var next = nextScans.remove(table);
+        if (next != null) {
+            nextScans.put(table, null);
+            scan(table, request, next);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+package io.aitta.api.redis.commands;
+
+import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.redis.Plan;
+import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.Request;
+import io.aitta.api.redis.Step;
+import io.aitta.common.Feature;
+import io.aitta.kv.LogClock;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.Replies;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.security.Role;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The TIME command outside of scripts. Applications use it as the one clock that all their processes share, and compare
+ * it with expiry times and stream ids. The nodes' clocks may differ by seconds, so TIME runs as an operation in the log
+ * of the selected table's first partition, just as a script that calls TIME would. Thread-safe.
+ */
+public final class TimeCommand {
+    /** This node's clock, for connections that cannot use a table's: see {@link #tableOf}. Guarded by {@code this}. */
+    private final LogClock nodeClock = new LogClock(0);
+
+    public Plan plan(Request request) {
+        // A transaction replaces this plan if it runs in a partition.
+        var ofTable =
+                request.isQueued() ? Optional.<Plan>empty() : tableOf(request).<Plan>map(table -> in(table, request));
+        return ofTable.orElseGet(() -> Reply.value(Replies.time(nodeMicros(request))));
+    }
+
+    private synchronized long nodeMicros(Request request) {
+        nodeClock.advanceToMicros(request.services.node().partitions().nowMicros());
+        nodeClock.tick();
+        return nodeClock.read();
+    }
+
+    /**
+     * Returns the table whose clock a request without keys uses, and charges the request to that table's quota. Empty
+     * if the client reads from replicas (READONLY), if its table does not exist or it may not read it, or if the
+     * cluster version does not allow this yet.
+     */
+    public static Optional<TableRoutes> tableOf(Request request) {
+        var client = request.client;
+        if (client.readLevel() != ReadLevel.STRONG
+                || !request.routes().hasTable(client.table())
+                || !client.caller().has(Role.READ_ONLY, client.table())) {
+            return Optional.empty();
+        }
+        var table = request.routes().table(client.table());
+        if (!isEnabledIn(table, request)) {
+            return Optional.empty();
+        }
+        request.services.permissions().takeQuota(client.table(), 1, request.byteCount);
+        return Optional.of(table);
+    }
+
+    public static boolean isEnabledIn(TableRoutes table, Request request) {
+        return Feature.TIME_OF_PARTITION.isEnabledAt(
+                table.redisSettings(request.services.limits()).getClusterVersion());
+    }
+
+    /**
+     * Plans TIME as a step in a table. The step is a write, because only a committed log entry keeps the next primary
+     * from returning the same time again.
+     */
+    public static Plan.Keyed in(TableRoutes table, Request request) {
+        var time = RedisRequest.newBuilder()
+                .addCommands(DataCommands.named("time").with(List.of()))
+                .setTable(table.redisSettings(request.services.limits()))
+                .build();
+        return new Plan.Keyed(List.of(new Step(table, 0, time, null)), replies -> Reply.value(replies.get(0)));
+    }
+}

@@ -1,0 +1,207 @@
+package io.aitta.api.redis.push;
+
+import com.google.protobuf.ByteString;
+import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.redis.Databases;
+import io.aitta.api.redis.Plan;
+import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.Request;
+import io.aitta.api.redis.cluster.RedisQueries;
+import io.aitta.api.redis.cluster.RedisQueries.Call;
+import io.aitta.api.redis.commands.ServerCommands;
+import io.aitta.api.redis.push.Subscription.Kind;
+import io.aitta.kv.redis.Glob;
+import io.aitta.kv.redis.Publications;
+import io.aitta.kv.redis.Replies;
+import io.aitta.proto.record.v1.Broadcast;
+import io.aitta.proto.record.v1.Publication;
+import io.aitta.proto.record.v1.Subscriber;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.security.AccessDenied;
+import io.aitta.security.Role;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/**
+ * The pub/sub commands. Every message is broadcast to every node, so a subscription exists only on its client's node.
+ * Other nodes know only the number of subscribers.
+ */
+public final class PubSubCommands {
+    private PubSubCommands() {}
+
+    /** Replies with the number of receivers in the cluster, when all nodes have the message. */
+    public static Plan publish(Request request) {
+        var message = Broadcast.newBuilder()
+                .setTable(request.client.table())
+                .setPublication(Publications.of(
+                        request, request.client.table(), request.services.limits().valueBytes()));
+        // Check the capacity while planning. In a transaction the message is sent after the commit, when it is too late
+        // to reject the command.
+        request.services.node().broadcaster().requireCapacity();
+        return new Plan.Async(() -> send(request, message));
+    }
+
+    private static CompletableFuture<Reply> send(Request request, Broadcast.Builder message) {
+        return request.services.node().broadcaster().send(message.build()).thenApply(Reply::integer);
+    }
+
+    /** Subscribes the client. The confirmations are sent only once no later message can be missed. */
+    public static Plan subscribe(Request request, Kind kind) {
+        var services = request.services;
+        request.from(1).forEach(Publications::channel);
+        return new Plan.Async(() -> {
+            var reader = readerOf(request);
+            var confirmations = new ArrayList<Reply>();
+            for (var name : request.from(1)) {
+                services.subscriptions().add(request.client, kind, name, reader);
+                confirmations.add(confirmation(request, kind, Reply.bulk(name)));
+            }
+            if (request.client.isOnSentinelPort) {
+                // Sentinel's events come from this node alone.
+                return CompletableFuture.completedFuture(Reply.sequence(confirmations));
+            }
+            var ready = services.node()
+                    .broadcaster()
+                    .joined()
+                    .thenCombine(services.subscriptions().counted(), (joined, counted) -> joined);
+            if (request.from(1).stream()
+                    .map(request.client.subscriptions(kind)::get)
+                    .anyMatch(subscription -> subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX))) {
+                ready = ready.thenCompose(joined -> services.notifications().refresh());
+            }
+            // On a timeout, disconnect the client. The subscriptions already exist, so an error reply would mislead it.
+            return ready.orTimeout(services.node().deadline().toMillis(), TimeUnit.MILLISECONDS)
+                    .handle((done, timeout) -> {
+                        if (timeout != null) {
+                            request.client.outbox.disconnect();
+                        }
+                        return Reply.sequence(confirmations);
+                    });
+        });
+    }
+
+    /** Describes which tables the client may read now, including numbered databases that do not exist yet. */
+    public static Subscriber readerOf(Request request) {
+        var reader = Subscriber.newBuilder();
+        try {
+            request.client.caller().requireEverywhere(Role.READ_ONLY);
+            reader.setReadsAllTables(true);
+        } catch (AccessDenied onlySome) {
+            Stream.concat(
+                            Databases.TABLES.stream(),
+                            request.routes().tables().stream().map(TableRoutes::name))
+                    .distinct()
+                    .filter(table -> request.client.may(Role.READ_ONLY, table))
+                    .forEach(reader::addTables);
+        }
+        return reader.build();
+    }
+
+    public static Plan unsubscribe(Request request, Kind kind) {
+        var own = request.client.subscriptions(kind);
+        var replies = new ArrayList<Reply>();
+        for (var name : request.size() > 1 ? request.from(1) : List.copyOf(own.keySet())) {
+            var subscription = own.get(name);
+            if (subscription != null) {
+                request.services.subscriptions().remove(subscription);
+                replies.add(to -> subscription.hasEnded = true);
+            }
+            replies.add(confirmation(request, kind, Reply.bulk(name)));
+        }
+        request.services.notifications().stopIfUnused();
+        var reply = replies.isEmpty() ? confirmation(request, kind, Reply.NIL) : Reply.sequence(replies);
+        return new Plan.Async(() -> request.services.subscriptions().counted().thenApply(counted -> reply));
+    }
+
+    private static Reply confirmation(Request request, Kind kind, Reply name) {
+        int shards = request.client.subscriptions(Kind.SHARD).size();
+        int count = kind == Kind.SHARD ? shards : request.client.subscriptionCount() - shards;
+        return to -> {
+            to.push(3);
+            to.bulk(request.command.name());
+            name.write(to);
+            to.integer(count);
+        };
+    }
+
+    public static Plan pubsub(Request request) {
+        return switch (request.word(1)) {
+            case "CHANNELS", "SHARDCHANNELS" -> channels(request);
+            case "NUMSUB" -> countSubscribers(request, false);
+            case "SHARDNUMSUB" -> countSubscribers(request, true);
+            case "NUMPAT" -> {
+                ServerCommands.requireSize(request, 2);
+                yield RedisQueries.plan(
+                        request,
+                        responses -> Reply.integer(distinctNames(responses).count()));
+            }
+            default -> throw request.unknownSubcommand();
+        };
+    }
+
+    private static Plan channels(Request request) {
+        if (request.size() > 3) {
+            throw request.wrongSubcommandArity();
+        }
+        var pattern = request.size() == 3 ? new Glob(request.raw(2)) : Glob.ALL;
+        return RedisQueries.plan(
+                request,
+                responses -> Reply.lazy(() -> Reply.bulks(distinctNames(responses)
+                        .filter(name -> pattern.matches(name.toByteArray()))
+                        .toList())));
+    }
+
+    private static Stream<ByteString> distinctNames(List<RedisReply> responses) {
+        return responses.stream()
+                .flatMap(names -> names.getElementsList().stream())
+                .map(RedisReply::getText)
+                .distinct();
+    }
+
+    /**
+     * The channels or patterns that have subscribers on this node, for CHANNELS, SHARDCHANNELS or NUMPAT. Only the
+     * literal prefix of the request's pattern is compared here. This runs on the thread that delivers broadcasts, where
+     * a slow pattern would delay the messages of all nodes. The client's node applies the full pattern.
+     */
+    public static RedisReply respond(Call call) {
+        var kind =
+                switch (call.word(1)) {
+                    case "CHANNELS" -> Kind.CHANNEL;
+                    case "SHARDCHANNELS" -> Kind.SHARD;
+                    case "NUMPAT" -> Kind.PATTERN;
+                    default -> throw call.unknownSubcommand();
+                };
+        var pattern = call.size() == 3 ? new Glob(call.bytes(2).toByteArray()) : Glob.ALL;
+        var prefix = ByteString.copyFrom(pattern.prefix());
+        return Replies.bulks(call.services
+                .subscriptions()
+                .names(kind, call::callerMayRead)
+                .filter(name -> name.startsWith(prefix))
+                .toList());
+    }
+
+    private static Plan countSubscribers(Request request, boolean sharded) {
+        var query = Broadcast.newBuilder().setTable(request.client.table());
+        request.from(2).forEach(Publications::channel);
+        boolean isPerNode = RedisQueries.isPerNode(request);
+        request.services.node().broadcaster().requireCapacity();
+        return new Plan.Async(() -> {
+            var elements = new ArrayList<CompletableFuture<Reply>>();
+            for (var name : request.from(2)) {
+                var channel = Publication.newBuilder().setChannel(name).setSharded(sharded);
+                elements.add(CompletableFuture.completedFuture(Reply.bulk(name)));
+                query.setCountSubscribers(channel);
+                elements.add(isPerNode ? countHere(request, query) : send(request, query));
+            }
+            return Reply.arrayWhenDone(elements);
+        });
+    }
+
+    private static CompletableFuture<Reply> countHere(Request request, Broadcast.Builder query) {
+        var subscriptions = request.services.subscriptions().toChannel(query.getTable(), query.getCountSubscribers());
+        return CompletableFuture.completedFuture(Reply.integer(subscriptions.size()));
+    }
+}

@@ -1,0 +1,234 @@
+package io.aitta.api.redis.socket;
+
+import io.aitta.common.round.RoundExecutor;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import io.grpc.netty.shaded.io.netty.channel.DefaultChannelPromise;
+import io.grpc.netty.shaded.io.netty.channel.EventLoopGroup;
+import io.grpc.netty.shaded.io.netty.channel.IoEventLoop;
+import io.grpc.netty.shaded.io.netty.channel.IoHandle;
+import io.grpc.netty.shaded.io.netty.channel.IoHandler;
+import io.grpc.netty.shaded.io.netty.channel.IoHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.IoRegistration;
+import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
+import io.grpc.netty.shaded.io.netty.util.concurrent.AbstractScheduledEventExecutor;
+import io.grpc.netty.shaded.io.netty.util.concurrent.Future;
+import io.grpc.netty.shaded.io.netty.util.concurrent.ImmediateEventExecutor;
+import io.grpc.netty.shaded.io.netty.util.concurrent.Promise;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A Netty event loop that is not tied to one thread. The worker of a {@link RoundExecutor} alternates between Netty's
+ * I/O and a round of the connections' commands, so a request is read, run and answered on one thread. If a command is
+ * slow, another thread takes over the loop, and only the command's own connection waits. Netty's own loops cannot do
+ * that, because they keep their thread for life.
+ *
+ * <p>A thread is {@linkplain #inEventLoop in the event loop} only while it polls. So the tasks of {@link #execute} and
+ * the channels' handlers must be short, and the tasks of {@link #executeInRound} must not touch a channel. Thread-safe.
+ */
+public final class RoundEventLoop extends AbstractScheduledEventExecutor implements IoEventLoop {
+    private static final Logger LOG = LoggerFactory.getLogger(RoundEventLoop.class);
+    /** The longest wait for I/O, if no task is scheduled. */
+    private static final long IDLE_NANOS = TimeUnit.HOURS.toNanos(1);
+
+    private final Queue<Runnable> ioTasks = new ConcurrentLinkedQueue<>();
+    private final Promise<Void> terminated = ImmediateEventExecutor.INSTANCE.newPromise();
+    private final IoHandler io;
+    private final RoundExecutor rounds;
+
+    /** The thread that is polling for I/O, and so counts as in the event loop; null between polls. */
+    private volatile Thread pollingThread;
+
+    private volatile boolean isShuttingDown;
+
+    /** Starts the loop, which runs until {@link #shutdownGracefully}. */
+    RoundEventLoop(ThreadFactory threads) {
+        io = NioIoHandler.newFactory().newHandler(this);
+        rounds = RoundExecutor.eventLoop(new Poller(), threads);
+        ioTasks.add(io::initialize);
+        rounds.execute(() -> {});
+    }
+
+    /** Runs a task that may be slow, outside of Netty. Tasks may overlap. After the shutdown, the task is dropped. */
+    public void executeInRound(Runnable task) {
+        try {
+            rounds.execute(task);
+        } catch (RejectedExecutionException shutDown) {
+            LOG.debug("Dropping a task, because the Redis port is closed");
+        }
+    }
+
+    /** Runs a short task before the next poll. After the shutdown, the task is dropped: all channels are closed. */
+    @Override
+    public void execute(Runnable task) {
+        if (!isTerminated()) {
+            ioTasks.add(task);
+            interruptPoll();
+        }
+    }
+
+    /**
+     * Wakes the selector if a poll is in progress. A poll that begins later checks for tasks before it waits, so the
+     * usual case needs no system call.
+     */
+    private void interruptPoll() {
+        if (pollingThread != null) {
+            io.wakeup();
+        }
+    }
+
+    private final class Poller implements RoundExecutor.Poller, IoHandlerContext {
+        private BooleanSupplier mayBlock;
+
+        @Override
+        public void poll(BooleanSupplier mayBlock) {
+            this.mayBlock = mayBlock;
+            pollingThread = Thread.currentThread();
+            try {
+                runIoTasks();
+                if (isShuttingDown) {
+                    terminate();
+                } else {
+                    io.run(this);
+                }
+            } finally {
+                pollingThread = null;
+            }
+        }
+
+        @Override
+        public void wakeUp() {
+            interruptPoll();
+        }
+
+        @Override
+        public boolean canBlock() {
+            return ioTasks.isEmpty() && !isShuttingDown && mayBlock.getAsBoolean();
+        }
+
+        @Override
+        public long delayNanos(long nowNanos) {
+            long deadline = deadlineNanos();
+            return deadline < 0 ? IDLE_NANOS : Math.max(0, deadline - ticker().nanoTime());
+        }
+
+        @Override
+        public long deadlineNanos() {
+            return nextScheduledTaskDeadlineNanos();
+        }
+    }
+
+    private void runIoTasks() {
+        for (Runnable task; (task = ioTasks.poll()) != null || (task = pollScheduledTask()) != null; ) {
+            safeExecute(task);
+        }
+    }
+
+    private void terminate() {
+        runIoTasks();
+        io.prepareToDestroy();
+        runIoTasks();
+        cancelScheduledTasks();
+        io.destroy();
+        rounds.shutdown();
+        terminated.setSuccess(null);
+    }
+
+    @Override
+    public boolean inEventLoop(Thread thread) {
+        return thread == pollingThread;
+    }
+
+    @Override
+    public RoundEventLoop next() {
+        return this;
+    }
+
+    /** Returns null, because the loop belongs to no group. */
+    @Override
+    public EventLoopGroup parent() {
+        return null;
+    }
+
+    @Override
+    public ChannelFuture register(Channel channel) {
+        return register(new DefaultChannelPromise(channel, this));
+    }
+
+    @Override
+    public ChannelFuture register(ChannelPromise promise) {
+        return register(promise.channel(), promise);
+    }
+
+    @Override
+    public ChannelFuture register(Channel channel, ChannelPromise promise) {
+        channel.unsafe().register(this, promise);
+        return promise;
+    }
+
+    /** A channel calls this in the event loop. */
+    @Override
+    public Future<IoRegistration> register(IoHandle handle) {
+        try {
+            return newSucceededFuture(io.register(handle));
+        } catch (Exception failure) {
+            return newFailedFuture(failure);
+        }
+    }
+
+    @Override
+    public boolean isCompatible(Class<? extends IoHandle> handleType) {
+        return io.isCompatible(handleType);
+    }
+
+    @Override
+    public boolean isIoType(Class<? extends IoHandler> handlerType) {
+        return io.getClass() == handlerType;
+    }
+
+    /** Runs the waiting tasks, and closes all channels. There is no quiet period. Idempotent. */
+    @Override
+    public Future<?> shutdownGracefully(long quietPeriod, long timeout, TimeUnit unit) {
+        isShuttingDown = true;
+        execute(() -> {});
+        return terminated;
+    }
+
+    @Override
+    public void shutdown() {
+        shutdownGracefully();
+    }
+
+    @Override
+    public Future<?> terminationFuture() {
+        return terminated;
+    }
+
+    @Override
+    public boolean isShuttingDown() {
+        return isShuttingDown;
+    }
+
+    @Override
+    public boolean isShutdown() {
+        return isTerminated();
+    }
+
+    @Override
+    public boolean isTerminated() {
+        return terminated.isDone();
+    }
+
+    @Override
+    public boolean awaitTermination(long timeout, TimeUnit unit) throws InterruptedException {
+        return terminated.await(timeout, unit);
+    }
+}

@@ -1,0 +1,397 @@
+package io.aitta.backup;
+
+import static io.aitta.backup.PartitionBackup.SEGMENT_BYTES;
+
+import io.aitta.backup.BackupChain.Link;
+import io.aitta.backup.BackupRepository.Begun;
+import io.aitta.backup.BackupRepository.Catalog;
+import io.aitta.backup.Manifest.PartitionFile;
+import io.aitta.backup.Manifest.Scope;
+import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.client.AittaException;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.Topology;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+/**
+ * Creates one backup, with a file for each partition. If the repository has an earlier backup of the partition and the
+ * cluster still has all changes since then, the file holds only these changes. Otherwise it holds all data. Only
+ * {@link #stop} may be called from other threads.
+ *
+ * <p>If reading a partition fails, for example because its node was lost, the read continues after the partition's last
+ * complete segment, on any node and at a later log index. The backup has every write that was acknowledged before
+ * {@link #run} was called.
+ *
+ * <p>The manifest is written only after all new files, and the earlier files on which they are based, have been read
+ * back. So a complete backup was restorable at the time when it was made.
+ */
+public final class BackupCreator {
+    /** The number of partitions that are read concurrently. */
+    public static final int PARALLEL = 4;
+
+    /**
+     * The options of a backup.
+     *
+     * @param full whether to copy all data, even if earlier backups exist
+     * @param resume whether to resume an interrupted backup, which then keeps its original start time. Otherwise an
+     *     interrupted backup is deleted
+     * @param longestChain the maximum number of backups that a restore may need, including this one. If an incremental
+     *     backup would exceed it, a full backup is made
+     * @param verifiesBases whether to verify the earlier files that an incremental backup needs. A partition with a
+     *     corrupt earlier file is backed up in full
+     */
+    public record Options(Scope scope, boolean full, boolean resume, int longestChain, boolean verifiesBases) {
+        public static final Options DEFAULT = of(Scope.CLUSTER);
+
+        public static Options of(Scope scope) {
+            return new Options(scope, false, false, Integer.MAX_VALUE, true);
+        }
+    }
+
+    private final BackupRepository repository;
+    private final BackupStorage storage;
+    private final BackupSource source;
+    private final Options options;
+    private final BackupProgress progress;
+    private final PartitionBackup copies;
+
+    /**
+     * The files of earlier backups that were verified, by the name of their first segment. The children of a split
+     * share their parent's files, which need to be verified only once.
+     */
+    private final Set<String> verified = ConcurrentHashMap.newKeySet();
+
+    /**
+     * @param listener receives the progress, from any thread but never concurrently
+     * @param warnings receives a message for each non-fatal problem; called in the same way
+     */
+    public BackupCreator(
+            BackupRepository repository,
+            BackupSource source,
+            Options options,
+            Consumer<BackupProgress.State> listener,
+            Consumer<String> warnings) {
+        this(repository, source, options, listener, warnings, PartitionBackup.Timeout.NORMAL, SEGMENT_BYTES);
+    }
+
+    BackupCreator(
+            BackupRepository repository,
+            BackupSource source,
+            Options options,
+            Consumer<BackupProgress.State> listener,
+            Consumer<String> warnings,
+            PartitionBackup.Timeout timeout,
+            long segmentBytes) {
+        this.repository = repository;
+        this.storage = repository.storage();
+        this.source = source;
+        this.options = options;
+        this.progress = new BackupProgress(listener, warnings);
+        this.copies = new PartitionBackup(source, storage, timeout, segmentBytes, progress);
+    }
+
+    /**
+     * Asks the backup to stop. {@link #run} then throws, and the backup can be resumed. May be called from any thread.
+     */
+    public void stop() {
+        copies.stop();
+    }
+
+    /**
+     * Creates the backup.
+     *
+     * @throws BackupException if the backup was rejected or stopped
+     * @throws AittaException if the cluster cannot be read
+     */
+    public Manifest run() throws IOException {
+        try (var lock = storage.lock("lock").orElse(null)) {
+            var catalog = repository.catalog();
+            catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
+            var resumed = options.resume() ? repository.resumable(catalog) : Optional.<Begun>empty();
+            var begun = resumed.orElseGet(() -> plan(catalog));
+            if (!begun.scope().equals(options.scope())) {
+                throw new BackupException("the interrupted backup had another --table or --tables-only; give the same,"
+                        + " or leave out --resume to start a new backup");
+            }
+            var clusterData =
+                    begun.scope().tablesOnly() ? Optional.<ClusterData>empty() : Optional.of(clusterData(source));
+            if (resumed.isEmpty()) {
+                // If the storage has no locks, an unfinished backup may still be in progress, so it is left for
+                // Retention to delete.
+                discard(lock == null ? List.of() : catalog.unfinished());
+                repository.begin(begun);
+            }
+            if (clusterData.isPresent()) {
+                clusterData.get().writeTo(storage, begun.directory(), begun.format());
+            }
+            estimateSize(begun);
+            var manifest = copyUnlessOvertaken(begun, new BackupChain(begun.full() ? List.of() : catalog.manifests()));
+            repository.complete(manifest, begun.format());
+            return manifest;
+        }
+    }
+
+    /** Unfinished backups are deleted before the new one starts, because they may fill the disk. */
+    private void discard(List<String> unfinished) throws IOException {
+        for (String directory : unfinished) {
+            progress.warn(
+                    "'" + storage.locate(directory) + "' is an unfinished backup; it is deleted, and a new one starts");
+            storage.deleteDirectory(directory);
+        }
+    }
+
+    private Begun plan(Catalog catalog) {
+        // Take the timestamp before reading, so that the backup includes every write acknowledged before it.
+        long started = source.now().toEpochMilli();
+        var topology = source.topology();
+        var scope = options.scope();
+        var tables = tablesIn(topology, scope);
+        catalog.manifests().forEach(manifest -> repository.checkCluster(manifest.clusterId(), topology.getClusterId()));
+        boolean full = options.full() || backupsNeeded(catalog, tables) >= options.longestChain();
+        String directory = BackupRepository.newDirectory(catalog.newest() + 1);
+        var format = BackupFormat.ofCluster(topology.getClusterVersion());
+        return new Begun(directory, topology.getClusterId(), started, full, scope, tables, format);
+    }
+
+    /**
+     * Returns the user tables in the scope, without files.
+     *
+     * @throws BackupException if the scope names a table that does not exist
+     */
+    static List<TableBackup> tablesIn(Topology topology, Scope scope) {
+        var tables = topology.getTablesList().stream()
+                .filter(table -> isOfUsers(table) && scope.includes(table.getName()))
+                .map(table -> TableBackup.of(table, List.of()))
+                .toList();
+        if (tables.isEmpty() && scope.table().isPresent()) {
+            throw new BackupException(
+                    "there is no table '" + scope.table().get() + "' in this cluster; 'aitta table list' shows all");
+        }
+        return tables;
+    }
+
+    private void estimateSize(Begun begun) {
+        var tables = begun.tables().stream().map(TableBackup::name).collect(Collectors.toSet());
+        try {
+            progress.expect(source.partitionsWithLoad(begun.scope().table()).stream()
+                    .filter(partition -> tables.contains(partition.getTable()))
+                    .toList());
+        } catch (AittaException e) {
+            progress.warn("the sizes of the partitions are unknown, so the time that is left may be wrong: "
+                    + e.messageWithReason());
+        }
+    }
+
+    /** The number of earlier backups that an incremental backup of these tables would keep from being deleted. */
+    private static int backupsNeeded(Catalog catalog, List<TableBackup> tables) {
+        var bases = tables.stream()
+                .flatMap(table -> catalog.manifests().stream()
+                        .filter(manifest ->
+                                manifest.table(table.name(), table.epoch()).isPresent())
+                        .map(Manifest::number)
+                        .max(Integer::compare)
+                        .stream())
+                .toList();
+        return Retention.withBases(catalog, bases).size();
+    }
+
+    static ClusterData clusterData(BackupSource source) {
+        try {
+            return source.clusterData();
+        } catch (AittaException e) {
+            throw new BackupException(
+                    "the cluster's users and scripts cannot be read: " + e.messageWithReason()
+                            + "; --tables-only makes a backup without them",
+                    e);
+        }
+    }
+
+    /** Returns whether this is a user table. System table names start with an underscore. */
+    static boolean isOfUsers(Table table) {
+        return !table.getName().startsWith("_");
+    }
+
+    private Manifest copyUnlessOvertaken(Begun begun, BackupChain earlier) throws IOException {
+        try {
+            return copy(begun, earlier);
+        } catch (BackupException | NoSuchFileException failure) {
+            // A concurrent run that completes first deletes this run's files. If that happened, report it as the cause.
+            repository.checkNotOvertaken(begun.number());
+            throw failure;
+        }
+    }
+
+    private Manifest copy(Begun begun, BackupChain earlier) throws IOException {
+        List<TableBackup> copied;
+        var pool = Executors.newFixedThreadPool(PARALLEL, work -> {
+            var thread = new Thread(work, "aitta-backup");
+            thread.setDaemon(true);
+            return thread;
+        });
+        try {
+            copied = new Run(begun, earlier, pool).copyAll();
+        } finally {
+            copies.stop();
+            end(pool);
+        }
+        var manifest = new Manifest(
+                begun.number(),
+                begun.directory(),
+                begun.clusterId(),
+                begun.startedMillis(),
+                source.now().toEpochMilli(),
+                begun.scope(),
+                copied);
+        // Reading verifies the checksum.
+        ClusterData.of(repository, manifest);
+        return manifest;
+    }
+
+    /** Returns the current state of the tables with which the backup was started. */
+    private static List<Table> present(Begun begun, Topology topology) {
+        if (!topology.getClusterId().equals(begun.clusterId())) {
+            throw new BackupException("the backup started in cluster " + begun.clusterId() + ", and this is cluster "
+                    + topology.getClusterId() + "; leave out --resume to start a new backup");
+        }
+        return begun.tables().stream()
+                .map(wanted -> topology.getTablesList().stream()
+                        .filter(table ->
+                                table.getName().equals(wanted.name()) && table.getCreatedEpoch() == wanted.epoch())
+                        .findFirst()
+                        .orElseThrow(() -> new BackupException("the table '" + wanted.name()
+                                + "' was dropped after the backup started; leave out --resume to start a new backup")))
+                .toList();
+    }
+
+    /**
+     * One run of the backup, which copies partitions until each table has a file for every slot. Parents are copied
+     * before their children, because a parent's file tells whether it still includes a child's slots, and at which log
+     * index the child's changes begin.
+     */
+    private final class Run {
+        private final Begun begun;
+        private final BackupChain earlier;
+        private final ExecutorService pool;
+        private final Map<String, SortedMap<Integer, PartitionFile>> files = new HashMap<>();
+
+        Run(Begun begun, BackupChain earlier, ExecutorService pool) {
+            this.begun = begun;
+            this.earlier = earlier;
+            this.pool = pool;
+            begun.tables().forEach(table -> files.put(table.name(), new TreeMap<>()));
+        }
+
+        List<TableBackup> copyAll() throws IOException {
+            long progressNanos = System.nanoTime();
+            while (true) {
+                var topology = source.topology();
+                var tables = present(begun, topology);
+                progress.begin(tables.stream().mapToInt(Table::getPartitions).sum());
+                var started = new LinkedHashMap<Partition, Future<PartitionFile>>();
+                tables.forEach(table -> topology.getPartitionsList().stream()
+                        .filter(partition -> partition.getTable().equals(table.getName()) && isDue(partition))
+                        .forEach(partition -> started.put(partition, start(table, partition))));
+                for (var copy : started.entrySet()) {
+                    files.get(copy.getKey().getTable()).put(copy.getKey().getPartition(), await(copy.getValue()));
+                    progressNanos = System.nanoTime();
+                }
+                var copied = tables.stream().map(this::backupOf).toList();
+                if (copied.stream().allMatch(TableBackup::hasAllSlots)) {
+                    return copied;
+                }
+                if (started.isEmpty()) {
+                    copies.awaitTopology(progressNanos);
+                }
+            }
+        }
+
+        private TableBackup backupOf(Table table) {
+            return TableBackup.of(table, List.copyOf(files.get(table.getName()).values()));
+        }
+
+        private boolean isDue(Partition partition) {
+            var done = files.get(partition.getTable());
+            return (!partition.hasParent() || done.containsKey(partition.getParent()))
+                    && done.values().stream().noneMatch(file -> file.slots().contains(partition.getFirstSlot()));
+        }
+
+        private Future<PartitionFile> start(Table table, Partition partition) {
+            int id = partition.getPartition();
+            var newest = earlier.newest(table.getName(), table.getCreatedEpoch(), id);
+            var parent = Optional.ofNullable(files.get(table.getName()).get(partition.getParent()))
+                    .filter(file -> file.splits().containsKey(id))
+                    .map(file -> new Link(begun.directory(), backupOf(table), file));
+            return pool.submit(
+                    () -> copies.copy(begun, table, partition, newest.isPresent() ? ifIntact(newest.get()) : parent));
+        }
+
+        /** Returns {@code base}; empty if that file, or an earlier file that it needs, is missing or corrupt. */
+        private Optional<Link> ifIntact(Link base) throws IOException {
+            try {
+                for (Link link : earlier.of(base)) {
+                    copies.checkStopped();
+                    String name = link.name(link.file().segments().get(0));
+                    if (options.verifiesBases() && !verified.contains(name)) {
+                        progress.willVerify(link.file().bytes());
+                        ChunkReader.verify(storage, link, bytes -> {
+                            copies.checkStopped();
+                            progress.verified(bytes);
+                        });
+                        verified.add(name);
+                    }
+                }
+                return Optional.of(base);
+            } catch (BackupException.Corrupt corrupt) {
+                progress.warn(corrupt.getMessage() + "; the partition is backed up in full");
+                return Optional.empty();
+            }
+        }
+    }
+
+    /** Waits until all writer threads have stopped, because the directory is unlocked next. */
+    private static void end(ExecutorService pool) {
+        pool.shutdownNow();
+        try {
+            if (!pool.awaitTermination(90, TimeUnit.SECONDS)) {
+                throw new IllegalStateException("the backup did not stop within 90 s: it still reads a partition");
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private static PartitionFile await(Future<PartitionFile> result) throws IOException {
+        try {
+            return result.get();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new BackupException("interrupted", e);
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof IOException failure) {
+                throw failure;
+            }
+            if (e.getCause() instanceof RuntimeException failure) {
+                throw failure;
+            }
+            throw new IllegalStateException(e.getCause());
+        }
+    }
+}

@@ -1,0 +1,36 @@
+package io.aitta.backup;
+
+/** A backup or restore operation cannot be carried out. The message is one sentence for the user. */
+public class BackupException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    public BackupException(String sentence) {
+        super(sentence);
+    }
+
+    public BackupException(String sentence, Throwable cause) {
+        super(sentence, cause);
+    }
+
+    /** The location holds the backups of another cluster or scope, so retrying cannot help. */
+    static final class Mismatch extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        Mismatch(String sentence) {
+            super(sentence);
+        }
+    }
+
+    /** A file is missing or corrupt. The message names it. */
+    public static final class Corrupt extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        public Corrupt(String sentence) {
+            super(sentence);
+        }
+
+        Corrupt(String sentence, Throwable cause) {
+            super(sentence, cause);
+        }
+    }
+}

@@ -1,0 +1,252 @@
+package io.aitta.backup;
+
+import io.aitta.backup.BackupException.Corrupt;
+import io.aitta.backup.Manifest.TableBackup;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+
+/**
+ * The numbered backups of one cluster, in a directory or in S3. A backup may hold only the changes since earlier ones.
+ * Thread-safe.
+ *
+ * <pre>
+ *   000001.json                                  the manifest
+ *   000001-5f0c2a9e41d7/begun.json               what --resume needs
+ *   000001-5f0c2a9e41d7/cluster.json             users and scripts
+ *   000001-5f0c2a9e41d7/users.7/00000.records    partition 0 of the table users, which was created in epoch 7
+ *   000001-5f0c2a9e41d7/users.7/00000-1.records  its next segment, if it is large
+ *   000001-5f0c2a9e41d7/users.7/00000-1.records.json    for --resume: that segment was verified, and more follow
+ *   log/                                         the changes that a continuous backup ships: see {@link BackupLog}
+ * </pre>
+ *
+ * <p>Concurrent runs are safe without a lock or a clock. Each run takes the number after the newest manifest, and
+ * writes to a directory with a random name. Its last step creates the manifest, which only one run can do for each
+ * number. So if a manifest exists for a directory's number but names another directory, the directory can never become
+ * a backup, and may be deleted.
+ */
+public final class BackupRepository implements Closeable {
+    private static final Pattern MANIFEST = Pattern.compile("\\d{6,9}\\.json");
+    private static final Pattern DIRECTORY = Pattern.compile("\\d{6,9}-[0-9a-f]{12}");
+    private static final String BEGUN = "/begun.json";
+
+    /**
+     * A run that has begun, with what is needed to resume it.
+     *
+     * @param tables the definitions of the tables to back up, without files
+     * @param format the format of the files, which a resumed run keeps. Release 0.1.0 does not store it, so null is
+     *     read as that release's format
+     */
+    record Begun(
+            String directory,
+            String clusterId,
+            long startedMillis,
+            boolean full,
+            Manifest.Scope scope,
+            List<TableBackup> tables,
+            BackupFormat format) {
+        Begun {
+            format = format == null ? BackupFormat.SINGLE_FILE : format;
+        }
+
+        int number() {
+            return numberOf(directory);
+        }
+    }
+
+    /**
+     * The content of a repository at one point in time.
+     *
+     * @param manifests the manifests of the complete backups, by ascending number
+     * @param unreadable the manifests that are corrupt or of an unknown format, by number
+     * @param directories the directories of all runs, complete or not
+     */
+    public record Catalog(List<Manifest> manifests, SortedMap<Integer, Corrupt> unreadable, List<String> directories) {
+        /** The highest backup number that has a manifest, readable or not; 0 if there is none. */
+        public int newest() {
+            int readable = manifests.isEmpty()
+                    ? 0
+                    : manifests.get(manifests.size() - 1).number();
+            return Math.max(readable, unreadable.isEmpty() ? 0 : unreadable.lastKey());
+        }
+
+        /**
+         * The manifest of the backup with this number; empty if there is no such backup.
+         *
+         * @throws Corrupt if its manifest is unreadable
+         */
+        public Optional<Manifest> manifest(int number) {
+            if (unreadable.containsKey(number)) {
+                throw unreadable.get(number);
+            }
+            return manifests.stream()
+                    .filter(manifest -> manifest.number() == number)
+                    .findFirst();
+        }
+
+        /** The directories of runs that are in progress or were interrupted, and may still become the next backup. */
+        public List<String> unfinished() {
+            return directories.stream()
+                    .filter(name -> numberOf(name) > newest())
+                    .toList();
+        }
+    }
+
+    private final BackupStorage storage;
+
+    public BackupRepository(BackupStorage storage) {
+        this.storage = storage;
+    }
+
+    public static BackupRepository in(Path directory) {
+        return new BackupRepository(new DirectoryStorage(directory));
+    }
+
+    /** The absolute path or the URL. */
+    public String location() {
+        return storage.locate("");
+    }
+
+    public BackupStorage storage() {
+        return storage;
+    }
+
+    public BackupLog log() {
+        return new BackupLog(storage);
+    }
+
+    /**
+     * Rejects a repository that holds the backups of another cluster. Otherwise the backups of a new, empty cluster
+     * could hide or delete the backups from which that cluster is to be restored.
+     *
+     * @param stored the cluster id of a backup in this repository
+     * @throws BackupException.Mismatch if {@code stored} is not {@code clusterId}, the id of the cluster that is being
+     *     backed up
+     */
+    void checkCluster(String stored, String clusterId) {
+        if (!stored.equals(clusterId)) {
+            throw new BackupException.Mismatch("'" + location() + "' has backups of cluster " + stored
+                    + ", and this is cluster " + clusterId + "; each cluster needs a directory or prefix of its own");
+        }
+    }
+
+    /** Reads all manifests. */
+    public Catalog catalog() throws IOException {
+        var names = storage.list("");
+        var manifests = new ArrayList<Manifest>();
+        var unreadable = new TreeMap<Integer, Corrupt>();
+        for (int number : numbersIn(names)) {
+            try {
+                manifests.add(manifest(number));
+            } catch (Corrupt corrupt) {
+                // If the manifest no longer exists, it is not corrupt: the retention of another run has just deleted
+                // it.
+                if (storage.exists(manifestName(number))) {
+                    unreadable.put(number, corrupt);
+                }
+            }
+        }
+        return new Catalog(
+                manifests,
+                unreadable,
+                names.stream().filter(DIRECTORY.asMatchPredicate()).sorted().toList());
+    }
+
+    private static List<Integer> numbersIn(List<String> names) {
+        return names.stream()
+                .filter(MANIFEST.asMatchPredicate())
+                .map(BackupRepository::numberOf)
+                .sorted()
+                .toList();
+    }
+
+    private Manifest manifest(int number) throws IOException {
+        var manifest = ChecksummedJson.read(storage, manifestName(number), Manifest.class);
+        if (manifest.number() != number) {
+            throw new Corrupt("'" + storage.locate(manifestName(number)) + "' belongs to backup " + manifest.number());
+        }
+        return manifest;
+    }
+
+    static String newDirectory(int number) {
+        var random = new byte[6];
+        new SecureRandom().nextBytes(random);
+        return name(number) + "-" + HexFormat.of().formatHex(random);
+    }
+
+    void begin(Begun begun) throws IOException {
+        ChecksummedJson.create(storage, begun.directory() + BEGUN, begun.format(), begun);
+    }
+
+    /** Returns the unfinished run that began last; empty if none can be resumed. */
+    Optional<Begun> resumable(Catalog catalog) throws IOException {
+        Begun last = null;
+        for (String directory : catalog.unfinished()) {
+            if (numberOf(directory) == catalog.newest() + 1 && storage.exists(directory + BEGUN)) {
+                var begun = ChecksummedJson.read(storage, directory + BEGUN, Begun.class);
+                last = last == null || begun.startedMillis() > last.startedMillis() ? begun : last;
+            }
+        }
+        return Optional.ofNullable(last);
+    }
+
+    /**
+     * Makes a backup complete, once all of its files are written.
+     *
+     * @throws BackupException if another run has completed first
+     */
+    void complete(Manifest manifest, BackupFormat format) throws IOException {
+        // A free manifest name is no proof that no other run has completed. If this run was very slow, retention may
+        // have deleted the other run's manifest already.
+        checkNotOvertaken(manifest.number());
+        // If the storage's response was lost, the retried request finds the manifest that this run has written.
+        if (!ChecksummedJson.create(storage, manifestName(manifest.number()), format, manifest)
+                && !manifest(manifest.number()).equals(manifest)) {
+            throw overtaken();
+        }
+    }
+
+    /** @throws BackupException if a backup with this number, or a higher one, is complete */
+    void checkNotOvertaken(int number) throws IOException {
+        if (numbersIn(storage.list("")).stream().anyMatch(taken -> taken >= number)) {
+            throw overtaken();
+        }
+    }
+
+    private BackupException overtaken() {
+        return new BackupException("another backup was made in '" + location()
+                + "' at the same time, and completed first; this one is abandoned");
+    }
+
+    /** Removes a backup from the catalog. Its directory remains. */
+    void deleteManifest(int number) throws IOException {
+        storage.delete(manifestName(number));
+    }
+
+    /** Returns the backup number with which the name of a manifest or of a backup directory begins. */
+    static int numberOf(String name) {
+        return Integer.parseInt(name.split("\\D", 2)[0]);
+    }
+
+    private static String manifestName(int number) {
+        return name(number) + ".json";
+    }
+
+    private static String name(int number) {
+        return String.format(Locale.ROOT, "%06d", number);
+    }
+
+    @Override
+    public void close() throws IOException {
+        storage.close();
+    }
+}

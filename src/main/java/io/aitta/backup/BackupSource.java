@@ -1,0 +1,123 @@
+package io.aitta.backup;
+
+import io.aitta.client.AittaClient;
+import io.aitta.client.AittaException;
+import io.aitta.client.PartitionStream;
+import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.ListPartitionsRequest;
+import io.aitta.proto.v1.ListScriptsRequest;
+import io.aitta.proto.v1.ListScriptsResponse;
+import io.aitta.proto.v1.ListUsersRequest;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.ReadPartitionRequest;
+import io.aitta.proto.v1.StoredScript;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.Topology;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/** The cluster that is backed up. Thread-safe; throws {@link AittaException}. */
+public interface BackupSource {
+    Topology topology();
+
+    /** The cluster time, which change timestamps are based on. The local clock may differ. */
+    Instant now();
+
+    /** Reads users and scripts, which needs an administrator's token. */
+    ClusterData clusterData();
+
+    /**
+     * Returns partitions with their sizes and the state of their replicas. These only serve to estimate the time that
+     * is left, and to skip idle partitions, so any partition may be missing from the result.
+     *
+     * @param table empty for all tables
+     */
+    default List<Partition> partitionsWithLoad(Optional<String> table) {
+        return List.of();
+    }
+
+    /** Starts to read a partition of this table. */
+    Reading read(Table table, ReadPartitionRequest request);
+
+    /** A partition that is being read. Not thread-safe. */
+    interface Reading extends AutoCloseable {
+        /**
+         * Waits up to {@code timeout} for the next record. Must not be called after the last record, which has
+         * {@code end} set.
+         */
+        BackupRecord next(Duration timeout);
+
+        @Override
+        void close();
+    }
+
+    /**
+     * Returns a source backed by a client, which the caller must close.
+     *
+     * @param deadline the deadline of each call, except those that read partitions
+     */
+    static BackupSource of(AittaClient client, Duration deadline) {
+        return new BackupSource() {
+            @Override
+            public Topology topology() {
+                return client.admin()
+                        .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
+                        .getTopology(GetTopologyRequest.getDefaultInstance());
+            }
+
+            @Override
+            public ClusterData clusterData() {
+                var scripts = new ArrayList<StoredScript>();
+                var page = ListScriptsResponse.getDefaultInstance();
+                while (!page.getDone()) {
+                    page = client.backup()
+                            .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
+                            .listScripts(ListScriptsRequest.newBuilder()
+                                    .setCursor(page.getCursor())
+                                    .build());
+                    scripts.addAll(page.getScriptsList());
+                }
+                var users = client.admin()
+                        .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
+                        .listUsers(ListUsersRequest.newBuilder().setHashes(true).build());
+                return new ClusterData(users.getUsersList(), scripts);
+            }
+
+            @Override
+            public Instant now() {
+                return client.clusterTime().await();
+            }
+
+            @Override
+            public List<Partition> partitionsWithLoad(Optional<String> table) {
+                var request = ListPartitionsRequest.newBuilder().setLive(true);
+                table.ifPresent(request::setTable);
+                return client.admin()
+                        .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
+                        .listPartitions(request.build())
+                        .getPartitionsList();
+            }
+
+            @Override
+            public Reading read(Table table, ReadPartitionRequest request) {
+                PartitionStream stream = client.readPartition(request);
+                return new Reading() {
+                    @Override
+                    public BackupRecord next(Duration timeout) {
+                        return stream.next(timeout).orElseThrow();
+                    }
+
+                    @Override
+                    public void close() {
+                        stream.close();
+                    }
+                };
+            }
+        };
+    }
+}

@@ -1,0 +1,212 @@
+package io.aitta.backup;
+
+import io.aitta.backup.BackupChain.Link;
+import io.aitta.backup.BackupException.Corrupt;
+import io.aitta.backup.Manifest.PartitionFile;
+import io.aitta.backup.Manifest.Segment;
+import io.aitta.common.SizeLimits;
+import io.aitta.proto.v1.BackupBegin;
+import io.aitta.proto.v1.BackupEnd;
+import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.Event;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.NoSuchFileException;
+import java.util.List;
+import java.util.function.LongConsumer;
+import java.util.zip.CRC32C;
+
+/**
+ * Reads one segment, record by record. It verifies the checksum of each record before returning it, and at the
+ * end that the file is complete. It throws {@link Corrupt} if anything is wrong. Not thread-safe.
+ */
+public final class ChunkReader implements AutoCloseable {
+    /** The maximum record size. A typical record holds about 256 KiB, or one log entry. */
+    private static final int MAX_RECORD_BYTES = SizeLimits.ENTRY;
+
+    /** The maximum size of a record after compression. Data that cannot be compressed grows a little. */
+    private static final int MAX_COMPRESSED_BYTES = MAX_RECORD_BYTES + MAX_RECORD_BYTES / 100;
+
+    private static final int BUFFER_BYTES = 1 << 20;
+
+    /** Describes a segment that was read to its end: its manifest entry, and its first and last records. */
+    record Summary(Segment segment, BackupBegin begin, BackupEnd end) {}
+
+    private final String file;
+    private final InputStream in;
+    private final CRC32C whole = new CRC32C();
+    private final BackupFormat format;
+    private final BackupBegin begin;
+    private BackupEnd end;
+    private long events;
+    private long counted;
+    private long at;
+
+    /** @throws Corrupt if the file does not exist or has another format */
+    ChunkReader(BackupStorage storage, String name) throws IOException {
+        this.file = storage.locate(name);
+        this.in = new BufferedInputStream(read(storage, name));
+        try {
+            format = BackupFormat.withMagic(read(BackupFormat.MAGIC_BYTES))
+                    .orElseThrow(() -> corrupt("it is not a backup file, or this release does not know its format"));
+            BackupRecord first = record();
+            if (!first.hasBegin()) {
+                throw corrupt("its header is missing");
+            }
+            begin = first.getBegin();
+        } catch (IOException | RuntimeException e) {
+            in.close();
+            throw e;
+        }
+    }
+
+    private static InputStream read(BackupStorage storage, String name) throws IOException {
+        try {
+            return storage.read(name);
+        } catch (NoSuchFileException e) {
+            throw new Corrupt("'" + storage.locate(name) + "' is missing", e);
+        }
+    }
+
+    /** @throws Corrupt if the file belongs to another partition or backup */
+    public static ChunkReader open(BackupStorage storage, Link link, Segment segment) throws IOException {
+        var reader = new ChunkReader(storage, link.name(segment));
+        PartitionFile expected = link.file();
+        boolean isFirst = segment.equals(expected.segments().get(0));
+        boolean ours = reader.begin.getTableEpoch() == link.table().epoch()
+                && reader.begin.getPartition() == expected.partition()
+                && reader.begin.getWhole() != segment.changes()
+                && (!isFirst || reader.begin.getAfterIndex() == expected.afterIndex());
+        if (!ours) {
+            reader.close();
+            throw new Corrupt("'" + reader.file + "' belongs to another partition or backup");
+        }
+        return reader;
+    }
+
+    /**
+     * Compares the size and checksum of each segment with the manifest. The records were decoded when the backup was
+     * made, so they are decoded here only to explain a difference.
+     *
+     * @param progress receives the number of bytes after each read
+     * @throws Corrupt if a segment does not match the manifest
+     */
+    public static void verify(BackupStorage storage, Link link, LongConsumer progress) throws IOException {
+        for (Segment segment : link.file().segments()) {
+            if (!isUnchanged(storage, link.name(segment), segment, progress)) {
+                try (var reader = open(storage, link, segment)) {
+                    var found = reader.summary(segment.number()).segment();
+                    throw new Corrupt(
+                            "'" + reader.file + "' does not match the manifest: " + found + " instead of " + segment);
+                }
+            }
+        }
+    }
+
+    private static boolean isUnchanged(BackupStorage storage, String name, Segment expected, LongConsumer progress)
+            throws IOException {
+        var crc = new CRC32C();
+        byte[] buffer = new byte[(int) Math.min(BUFFER_BYTES, expected.bytes() + 1)];
+        long bytes = 0;
+        try (var in = read(storage, name)) {
+            for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+                crc.update(buffer, 0, count);
+                bytes += count;
+                progress.accept(count);
+            }
+        }
+        return bytes == expected.bytes() && Long.toHexString(crc.getValue()).equals(expected.crc32c());
+    }
+
+    /** The number of bytes of the file that were read so far. */
+    public long position() {
+        return at;
+    }
+
+    /** Returns the next batch of events, which may be empty; null at the end of the file. */
+    public List<Event> next() throws IOException {
+        if (end != null) {
+            return null;
+        }
+        BackupRecord record = record();
+        if (record.hasEvents()) {
+            events += record.getEvents().getEventsCount();
+            counted += keysOrChanges(begin, record);
+            return record.getEvents().getEventsList();
+        }
+        if (!record.hasEnd()) {
+            throw corrupt("it has two headers");
+        }
+        end = record.getEnd();
+        if (end.getEvents() != events) {
+            throw corrupt("it holds " + events + " events instead of " + end.getEvents());
+        }
+        if (in.read() >= 0) {
+            throw corrupt("there is more data after its end");
+        }
+        return null;
+    }
+
+    /**
+     * Counts the changes in a record or, if it is a record of rows, its keys. The rows that hold the elements of a
+     * collection or the chunks of a large string do not count as keys.
+     */
+    static long keysOrChanges(BackupBegin begin, BackupRecord record) {
+        return record.getEvents().getEventsList().stream()
+                .filter(event -> !begin.getWhole() || event.getKind() != Event.Kind.KIND_FIELDS_CHANGED)
+                .count();
+    }
+
+    /** Reads and verifies the rest of the file, and describes it as the segment with this number. */
+    Summary summary(int number) throws IOException {
+        while (next() != null) {
+            // Reading verifies the checksums.
+        }
+        var segment = new Segment(number, !begin.getWhole(), counted, at, Long.toHexString(whole.getValue()));
+        return new Summary(segment, begin, end);
+    }
+
+    private BackupRecord record() throws IOException {
+        long recordAt = at;
+        var header = ByteBuffer.wrap(read(ChunkWriter.HEADER_BYTES));
+        int length = header.getInt();
+        int checksum = header.getInt();
+        if (length < 0 || length > MAX_COMPRESSED_BYTES) {
+            throw corrupt("the record at byte " + recordAt + " has a length of " + length);
+        }
+        byte[] payload = read(length);
+        var crc = new CRC32C();
+        crc.update(payload);
+        if ((int) crc.getValue() != checksum) {
+            throw corrupt("the record at byte " + recordAt + " has a wrong checksum");
+        }
+        try {
+            return BackupRecord.parseFrom(format.decompress(payload, MAX_RECORD_BYTES));
+        } catch (IOException e) {
+            throw corrupt("the record at byte " + recordAt + " cannot be decoded: " + e.getMessage());
+        }
+    }
+
+    private byte[] read(int length) throws IOException {
+        // A corrupt length must not allocate much more than the file has.
+        byte[] bytes = length > BUFFER_BYTES ? in.readNBytes(length) : new byte[length];
+        int found = length > BUFFER_BYTES ? bytes.length : in.readNBytes(bytes, 0, length);
+        if (found < length) {
+            throw corrupt("it is cut off at byte " + (at + found));
+        }
+        whole.update(bytes);
+        at += length;
+        return bytes;
+    }
+
+    private Corrupt corrupt(String why) {
+        return new Corrupt("'" + file + "' is corrupt: " + why);
+    }
+
+    @Override
+    public void close() throws IOException {
+        in.close();
+    }
+}

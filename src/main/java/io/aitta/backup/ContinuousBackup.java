@@ -1,0 +1,499 @@
+package io.aitta.backup;
+
+import com.google.common.base.Throwables;
+import com.google.common.util.concurrent.Uninterruptibles;
+import io.aitta.backup.BackupRepository.Begun;
+import io.aitta.backup.BackupRepository.Catalog;
+import io.aitta.backup.LogBatch.Gap;
+import io.aitta.backup.LogBatch.Header;
+import io.aitta.backup.Manifest.Scope;
+import io.aitta.client.AittaException;
+import io.aitta.common.Backoff;
+import io.aitta.common.Feature;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RecordBackupRequest;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+
+/**
+ * Backs up a cluster until it is stopped: a log of all changes, and a full backup now and then. A restore takes the
+ * newest backup before the wanted time, and the log from there on. The log does not depend on the full backups, so it
+ * continues during the hours that one of them may take.
+ *
+ * <p>Four tasks run in threads of their own, and each is retried for as long as it fails: {@link #ship},
+ * {@link #merge}, {@link #backUpIfDue} and {@link #report}. All state is in the repository. Only {@link #stop} may be
+ * called from other threads.
+ */
+public final class ContinuousBackup implements AutoCloseable {
+    /** The shortest time between two full backups, unless the log has a gap. It limits their number to 8,760 a year. */
+    public static final Duration MIN_FULL_INTERVAL = Duration.ofHours(1);
+
+    /**
+     * The longest time between two full backups. With it, a restore reads at most about 1,000 log files of a quiet
+     * cluster.
+     */
+    private static final Duration MAX_FULL_INTERVAL = Duration.ofDays(7);
+
+    /** A log of this size is replayed within seconds, so a full backup would not shorten a restore noticeably. */
+    private static final long SMALL_LOG_BYTES = 64 << 20;
+
+    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(30);
+    private static final Duration MAX_RETRY_PAUSE = Duration.ofMinutes(1);
+
+    /**
+     * The options of a continuous backup.
+     *
+     * @param interval the time from one batch of changes to the next
+     * @param retention for how long each point in time stays restorable; empty to delete nothing
+     */
+    public record Options(Scope scope, Duration interval, Optional<Duration> retention) {}
+
+    /**
+     * Sizes that only tests change.
+     *
+     * @param batchBytes the approximate limit on the size of the changes in one batch
+     * @param groupAge the age of a group at which the next batch starts a new group. A new group also starts when the
+     *     group's size reaches {@code groupBytes}
+     * @param idleInterval the time between batches while nothing changes
+     * @param maxAlwaysRead up to this many partitions, all are read in each round. With more partitions, those without
+     *     new log entries are skipped
+     */
+    record Tuning(long batchBytes, Duration groupAge, long groupBytes, Duration idleInterval, int maxAlwaysRead) {
+        static final Tuning NORMAL = new Tuning(32 << 20, Duration.ofMinutes(10), 1 << 30, Duration.ofSeconds(10), 64);
+    }
+
+    /** Receives what happens. It is called from any thread. */
+    public interface Listener {
+        /** A full backup is complete. */
+        void backedUp(Manifest backup);
+
+        /** Reports the progress of the backup to the cluster. Not called for a backup of tables only. */
+        void record(RecordBackupRequest request);
+
+        /** A sentence about a decision, or about a problem that does not stop the backup. */
+        void note(String sentence);
+    }
+
+    @FunctionalInterface
+    private interface Task {
+        /** Returns whether the task should run again at once. */
+        boolean run() throws IOException;
+    }
+
+    /** The newest full backup, and the size in bytes that the log had when that backup began. */
+    private record Base(Manifest manifest, long logBytesBefore) {}
+
+    private final BackupRepository repository;
+    private final BackupLog log;
+    private final BackupSource source;
+    private final Options options;
+    private final Listener listener;
+    private final ChangeShipper shipper;
+    private final CountDownLatch stopped = new CountDownLatch(1);
+    private final AtomicReference<Throwable> fatal = new AtomicReference<>();
+
+    /** The newest full backup; null if there is none, or if it has not been looked up yet. */
+    private volatile Base base;
+
+    /** The full backup in progress, or the last one; null before the first. */
+    private volatile BackupCreator creator;
+
+    /** The time after which the log has no corrupt group, in Unix milliseconds; 0 if no corrupt group was found. */
+    private volatile long intactSinceMillis;
+
+    /**
+     * The users and scripts that were last offered to the shipper; null if they must be offered again even if they are
+     * unchanged.
+     */
+    private volatile ClusterData offered;
+
+    private long mergedBefore;
+    private long catalogMillis;
+    private boolean mayResume = true;
+
+    public ContinuousBackup(BackupRepository repository, BackupSource source, Options options, Listener listener) {
+        this(repository, source, options, listener, Tuning.NORMAL);
+    }
+
+    ContinuousBackup(
+            BackupRepository repository, BackupSource source, Options options, Listener listener, Tuning tuning) {
+        this.repository = repository;
+        this.log = repository.log();
+        this.source = source;
+        this.options = options;
+        this.listener = listener;
+        this.shipper = new ChangeShipper(repository, source, options.scope(), tuning, new Throttle(listener::note));
+    }
+
+    /** Makes {@link #run} return. */
+    public void stop() {
+        stopped.countDown();
+        var running = creator;
+        if (running != null) {
+            running.stop();
+        }
+    }
+
+    /**
+     * Runs until {@link #stop} is called, or the thread is interrupted. Any failure before the first batch is thrown,
+     * so that a wrong configuration shows at once. Later failures are retried, and only thrown if waiting cannot cure
+     * them.
+     *
+     * @throws BackupException if the backup was rejected, or the location cannot be used
+     * @throws AittaException if the cluster cannot be read at first, or rejects the token later
+     */
+    public void run() throws IOException {
+        try (var lock = repository.storage().lock("follow.lock").orElse(null)) {
+            check();
+            repository.storage().abortUploads(BackupLog.DIRECTORY);
+            ship();
+            var threads = new ArrayList<Thread>();
+            var second = Duration.ofSeconds(1);
+            try {
+                threads.add(start("shipping changes", options.interval(), options.interval(), this::ship));
+                threads.add(start("merging the log", second, MAX_RETRY_PAUSE, this::merge));
+                threads.add(start("the full backup or the retention", second, MAX_RETRY_PAUSE, this::backUpIfDue));
+                threads.add(start("reporting to the cluster", REPORT_INTERVAL, REPORT_INTERVAL, this::report));
+                pause(Long.MAX_VALUE);
+            } finally {
+                stop();
+                threads.forEach(Thread::interrupt);
+                threads.forEach(thread -> Uninterruptibles.joinUninterruptibly(thread, 10, TimeUnit.SECONDS));
+            }
+        }
+        if (fatal.get() != null) {
+            Throwables.throwIfUnchecked(fatal.get());
+            throw new IllegalStateException(fatal.get());
+        }
+    }
+
+    /**
+     * Rejects a backup that could never succeed, for example because the cluster version is too old, or the location
+     * belongs to another cluster.
+     */
+    void check() throws IOException {
+        var topology = source.topology();
+        if (!Feature.CONTINUOUS_BACKUP.isEnabledAt(topology.getClusterVersion())) {
+            throw new BackupException(Feature.CONTINUOUS_BACKUP.notEnabled("--follow"));
+        }
+        var catalog = repository.catalog();
+        catalog.manifests().forEach(backup -> repository.checkCluster(backup.clusterId(), topology.getClusterId()));
+        // Require the table to exist only before the first backup. If it is dropped later, it may be created again.
+        if (backupsOf(catalog).isEmpty()) {
+            BackupCreator.tablesIn(topology, options.scope());
+        }
+        if (!options.scope().tablesOnly()) {
+            BackupCreator.clusterData(source);
+        }
+    }
+
+    private Thread start(String name, Duration interval, Duration maxRetryPause, Task task) {
+        var thread = new Thread(() -> repeat(name, interval, maxRetryPause, task), "aitta-backup-follow");
+        thread.setDaemon(true);
+        thread.setUncaughtExceptionHandler((failed, failure) -> {
+            fatal.compareAndSet(null, failure);
+            stop();
+        });
+        thread.start();
+        return thread;
+    }
+
+    private void repeat(String name, Duration interval, Duration maxRetryPause, Task task) {
+        var backoff = new Backoff(interval.toNanos(), maxRetryPause.toNanos());
+        var warnings = new Throttle(listener::note);
+        int failures = 0;
+        long pauseNanos;
+        do {
+            long startNanos = System.nanoTime();
+            try {
+                pauseNanos = task.run() ? 0 : interval.toNanos() - (System.nanoTime() - startNanos);
+                if (failures > 0) {
+                    listener.note(name + " works again");
+                }
+                failures = 0;
+            } catch (BackupException | AittaException | IOException e) {
+                if (stopped.getCount() == 0) {
+                    return;
+                }
+                if (isPermanent(e)) {
+                    throw (RuntimeException) e;
+                }
+                warnings.accept(name + " failed, and is retried: " + describe(e));
+                pauseNanos = backoff.delay(failures++);
+            }
+        } while (pause(pauseNanos));
+    }
+
+    /**
+     * Whether retrying cannot help. This includes an unknown token: the token is read at the start, so only a restart
+     * picks up a new one.
+     */
+    private static boolean isPermanent(Exception failure) {
+        return failure instanceof BackupException.Mismatch
+                || failure instanceof AittaException.Rejected rejected
+                        && rejected.reason() == ErrorReason.UNKNOWN_TOKEN;
+    }
+
+    private static String describe(Exception failure) {
+        if (failure instanceof AittaException ofCluster) {
+            return ofCluster.messageWithReason();
+        }
+        return failure instanceof BackupException ? failure.getMessage() : failure.toString();
+    }
+
+    /** Returns false if the backup was stopped. */
+    private boolean pause(long nanos) {
+        try {
+            return !stopped.await(nanos, TimeUnit.NANOSECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+    }
+
+    // ---- the tasks
+
+    /** Ships one batch. It must have succeeded once before any other task runs. */
+    boolean ship() throws IOException {
+        return shipper.ship();
+    }
+
+    /** Merges the groups of the log that are complete. */
+    boolean merge() throws IOException {
+        Header newest = shipper.progress().newest();
+        if (mergedBefore != newest.group()) {
+            intactSinceMillis = log.merge(
+                    newest, corrupt -> listener.note(corrupt.getMessage() + "; later times need a later full backup"));
+            mergedBefore = newest.group();
+        }
+        return false;
+    }
+
+    /** Makes a full backup if one is due. After that, and once an hour, it deletes what the retention allows. */
+    boolean backUpIfDue() throws IOException {
+        Header newest = shipper.progress().newest();
+        if (Math.abs(newest.readMillis() - catalogMillis) >= MIN_FULL_INTERVAL.toMillis()) {
+            var catalog = repository.catalog();
+            findBase(catalog, newest);
+            // Set this first, so that a deletion that keeps failing does not keep the full backup from being made.
+            catalogMillis = newest.readMillis();
+            applyRetention(catalog, newest);
+        }
+        var reason = reasonForFullBackup(newest);
+        if (reason.isEmpty()) {
+            return false;
+        }
+        listener.note("making a full backup, because " + reason.get());
+        Manifest made = backUp();
+        base = new Base(made, newest.bytesBefore());
+        // Ship the users and scripts again: a restore takes them from the new backup, unless the log has later ones.
+        offered = null;
+        catalogMillis = 0;
+        listener.backedUp(made);
+        record();
+        return true;
+    }
+
+    private void findBase(Catalog catalog, Header newest) throws IOException {
+        var full = backupsOf(catalog).stream().filter(Manifest::holdsAllData).reduce((older, newer) -> newer);
+        if (full.isEmpty()) {
+            base = null;
+        } else if (base == null
+                || !base.manifest().directory().equals(full.get().directory())) {
+            base = new Base(full.get(), logBytesAt(full.get().startedMillis(), newest));
+        }
+    }
+
+    private long logBytesAt(long millis, Header newest) throws IOException {
+        var listing = log.list();
+        try {
+            return log.header(listing, listing.startOf(millis, newest)).bytesBefore();
+        } catch (BackupException.Corrupt corrupt) {
+            listener.note(corrupt.getMessage() + "; the whole log counts as newer than the last full backup");
+            return 0;
+        }
+    }
+
+    private List<Manifest> backupsOf(Catalog catalog) {
+        return catalog.manifests().stream()
+                .filter(backup -> backup.scope().equals(options.scope()))
+                .toList();
+    }
+
+    /**
+     * The time since which the log has neither gaps nor corrupt groups, in Unix milliseconds. A backup that started
+     * earlier cannot be rolled forward to the end of the log.
+     */
+    private long completeSinceMillis() {
+        return shipper.progress().checkpoint().gaps().stream()
+                .mapToLong(Gap::toMillis)
+                .reduce(intactSinceMillis, Math::max);
+    }
+
+    /** The reason why a full backup is due, for a message; empty if none is due. */
+    private Optional<String> reasonForFullBackup(Header newest) {
+        Base last = base;
+        if (last == null) {
+            return Optional.of("there is none yet");
+        }
+        if (last.manifest().startedMillis() < completeSinceMillis()) {
+            return Optional.of(
+                    "the log lacks changes since backup " + last.manifest().number());
+        }
+        return reasonToReplace(
+                Duration.ofMillis(newest.readMillis() - last.manifest().completedMillis()),
+                last.manifest().bytes(),
+                newest.bytesBefore() - last.logBytesBefore(),
+                options.retention());
+    }
+
+    /**
+     * Decides whether to make a new full backup, although the log has all changes since the last one. When those
+     * changes have become as large as the backup, a new backup about halves what a restore reads. All full backups
+     * together then take no more than twice the space of the log, even if every change adds a key.
+     *
+     * @return the reason for a new full backup, for a message; empty if none is needed
+     */
+    static Optional<String> reasonToReplace(
+            Duration age, long backupBytes, long logBytes, Optional<Duration> retention) {
+        if (age.compareTo(MIN_FULL_INTERVAL) < 0) {
+            return Optional.empty();
+        }
+        if (logBytes > Math.max(backupBytes, SMALL_LOG_BYTES)) {
+            return Optional.of("the changes since the last one are larger than it is");
+        }
+        boolean isOld = age.compareTo(MAX_FULL_INTERVAL) >= 0
+                || retention.filter(limit -> age.compareTo(limit) >= 0).isPresent();
+        return isOld ? Optional.of("the last one is " + age.toHours() + " hours old") : Optional.empty();
+    }
+
+    private Manifest backUp() throws IOException {
+        boolean resumes = mayResume && hasResumableBackup();
+        creator = new BackupCreator(
+                repository,
+                source,
+                new BackupCreator.Options(options.scope(), true, resumes, Integer.MAX_VALUE, false),
+                state -> {},
+                listener::note);
+        if (stopped.getCount() == 0) {
+            creator.stop();
+        }
+        mayResume = true;
+        try {
+            return creator.run();
+        } catch (BackupException.Corrupt corrupt) {
+            mayResume = false;
+            throw corrupt;
+        }
+    }
+
+    /** Whether an interrupted backup can still be completed, and the log has all changes since its start. */
+    private boolean hasResumableBackup() throws IOException {
+        Optional<Begun> interrupted;
+        try {
+            interrupted = repository.resumable(repository.catalog());
+        } catch (BackupException.Corrupt corrupt) {
+            listener.note(corrupt.getMessage() + "; the interrupted backup is not resumed");
+            return false;
+        }
+        if (interrupted.isEmpty()) {
+            return false;
+        }
+        Begun begun = interrupted.get();
+        var topology = source.topology();
+        return begun.full()
+                && begun.scope().equals(options.scope())
+                && begun.clusterId().equals(topology.getClusterId())
+                && begun.startedMillis() >= completeSinceMillis()
+                && begun.tables().stream().allMatch(wanted -> topology.getTablesList().stream()
+                        .anyMatch(table ->
+                                table.getName().equals(wanted.name()) && table.getCreatedEpoch() == wanted.epoch()));
+    }
+
+    /** Keeps the newest backup from before the retention period, all later ones, and the log since its start. */
+    private void applyRetention(Catalog catalog, Header newest) throws IOException {
+        var backups = backupsOf(catalog);
+        if (backups.isEmpty()) {
+            return;
+        }
+        var oldest = options.retention().flatMap(retention -> backups.stream()
+                .filter(backup -> newest.readMillis() - backup.restorableFromMillis() >= retention.toMillis())
+                .reduce((older, newer) -> newer));
+        Retention.deleteBefore(repository, catalog, backups.get(backups.size() - 1), oldest.map(Manifest::number));
+        if (oldest.isPresent()) {
+            var listing = log.list();
+            log.deleteBefore(listing, listing.startOf(oldest.get().startedMillis(), newest));
+        }
+    }
+
+    /**
+     * Reports the progress of the backup to the cluster, and passes the users and scripts to the shipper if they have
+     * changed.
+     */
+    boolean report() {
+        record();
+        if (!options.scope().tablesOnly()) {
+            ClusterData data = source.clusterData();
+            if (!data.equals(offered)) {
+                offered = data;
+                shipper.offer(data);
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Reports to the cluster up to which time the backup can be restored. Nothing is reported while a gap in the log
+     * awaits a new full backup, so the lag that the cluster shows grows meanwhile.
+     */
+    private void record() {
+        Base last = base;
+        long until = shipper.progress().newest().completeUntil(options.scope());
+        if (!options.scope().tablesOnly() && last != null && last.manifest().startedMillis() >= completeSinceMillis()) {
+            listener.record(RecordBackupRequest.newBuilder()
+                    .setLocation(repository.location())
+                    .setNumber(last.manifest().number())
+                    .setStartedMillis(Math.max(until, last.manifest().startedMillis()))
+                    .setContinuous(true)
+                    .build());
+        }
+    }
+
+    @Override
+    public void close() {
+        shipper.close();
+    }
+
+    /** Passes on a few warnings a minute, because an outage would repeat them in each round and for each partition. */
+    private static final class Throttle implements Consumer<String> {
+        private static final int PER_MINUTE = 5;
+
+        private final Consumer<String> warnings;
+        private final Set<String> recent = new HashSet<>();
+        private long minuteStartNanos = System.nanoTime();
+
+        Throttle(Consumer<String> warnings) {
+            this.warnings = warnings;
+        }
+
+        @Override
+        public synchronized void accept(String sentence) {
+            if (System.nanoTime() - minuteStartNanos >= TimeUnit.MINUTES.toNanos(1)) {
+                minuteStartNanos = System.nanoTime();
+                recent.clear();
+            }
+            if (recent.size() < PER_MINUTE && recent.add(sentence)) {
+                warnings.accept(sentence);
+            }
+        }
+    }
+}

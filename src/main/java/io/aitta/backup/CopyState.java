@@ -1,0 +1,159 @@
+package io.aitta.backup;
+
+import com.google.protobuf.ByteString;
+import io.aitta.backup.BackupChain.Link;
+import io.aitta.backup.ChunkReader.Summary;
+import io.aitta.backup.Manifest.PartitionFile;
+import io.aitta.backup.Manifest.Segment;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.BackupEnd;
+import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.ReadPartitionRequest;
+import io.aitta.proto.v1.Table;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * The progress of one partition's backup, and which segment to read next. The state follows from the segments alone, so
+ * a resumed run rebuilds it by adding them again. Not thread-safe.
+ *
+ * <p>Each segment of rows is read from a new snapshot, so no node holds a snapshot for long, and any node can continue.
+ * If the partition was written between two such snapshots, the changes between their log indexes follow at once. The
+ * binlog must therefore keep changes only for the duration of one segment, or of an interruption.
+ *
+ * <p>A restore applies all these changes on top of all rows. A row may already include some of them, but a change
+ * overwrites or deletes rows without depending on their content. So each row ends with its last change, or was never
+ * changed, and the result is the state at the index of the last snapshot.
+ */
+final class CopyState {
+    private final Table table;
+    private final int partition;
+    private final List<Segment> segments = new ArrayList<>();
+    private final Map<Integer, Long> splits = new TreeMap<>();
+
+    /** The earlier file on which this incremental backup is based; empty for a full backup. */
+    private Optional<Link> base;
+
+    /** The position up to which the segments have all changes. Null before the first segment of a full backup. */
+    private BackupPosition reached;
+
+    /**
+     * The end record that gives the log position which the changes must reach: that of the latest snapshot or, in an
+     * incremental backup, that of the first segment. Null before the first segment.
+     */
+    private BackupEnd target;
+
+    /** The cursor at which the next segment of rows starts; empty if no more rows follow. */
+    private ByteString cursor = ByteString.EMPTY;
+
+    /** @param base only the changes since this file are copied, if the cluster still has them; empty for all data */
+    CopyState(Table table, int partition, Optional<Link> base) {
+        this.table = table;
+        this.partition = partition;
+        this.base = base;
+        this.reached = base.map(link -> link.file().position(table.getCreatedEpoch(), partition))
+                .orElse(null);
+    }
+
+    boolean isComplete() {
+        return target != null && !lacksChanges() && cursor.isEmpty();
+    }
+
+    private boolean lacksChanges() {
+        return target == null ? base.isPresent() : !reached.equals(target.getPosition());
+    }
+
+    /**
+     * Whether this is an incremental backup, as opposed to a full backup, whose changes only make its rows consistent.
+     */
+    boolean isIncremental() {
+        return base.isPresent();
+    }
+
+    /** The request for all rows, from one snapshot. */
+    ReadPartitionRequest wholePartition() {
+        return ReadPartitionRequest.newBuilder()
+                .setTable(table.getName())
+                .setPartition(partition)
+                .build();
+    }
+
+    /**
+     * The request for the next segment: the missing changes if there are any, and otherwise the next rows.
+     *
+     * @param maxBytes the size limit of the segment; 0 for no limit
+     */
+    ReadPartitionRequest nextRequest(long maxBytes) {
+        var request = wholePartition().toBuilder().setMaxBytes(maxBytes);
+        if (!lacksChanges()) {
+            return request.setCursor(cursor).build();
+        }
+        return request.setAfter(reached)
+                .setUntilIndex(target == null ? 0 : target.getPosition().getIndex())
+                .build();
+    }
+
+    /**
+     * Adds the next segment.
+     *
+     * @return the earlier segments that are now useless, because the node has started again with the first row
+     * @throws BackupException if the segment has changes that do not follow the earlier ones
+     */
+    List<Segment> add(Summary next) {
+        List<Segment> discarded = List.of();
+        if (!next.begin().getWhole()) {
+            addChanges(next);
+        } else {
+            if (!next.begin().getContinued()) {
+                discarded = List.copyOf(segments);
+                segments.clear();
+                splits.clear();
+                base = Optional.empty();
+                reached = next.end().getPosition();
+            }
+            target = next.end();
+            cursor = next.end().getCursor();
+        }
+        segments.add(next.segment());
+        return discarded;
+    }
+
+    private void addChanges(Summary next) {
+        if (reached == null || reached.getIndex() != next.begin().getAfterIndex()) {
+            throw new BackupException("the earlier backup that this one needs is missing or corrupt;"
+                    + " leave out --resume to start a new backup");
+        }
+        var end = next.end();
+        target = target == null ? end : target;
+        long index = end.hasLastIndex() ? end.getLastIndex() : end.getPosition().getIndex();
+        reached = target.getPosition().toBuilder().setIndex(index).build();
+        // Record splits only in an incremental backup. A full backup cannot be the base of a child, because it lacks
+        // the rows that had gone to the child before they were read.
+        if (base.isPresent()) {
+            splits.putAll(end.getSplitsMap());
+        }
+    }
+
+    /** Describes the result. Only valid if it {@link #isComplete}. */
+    PartitionFile file() {
+        return new PartitionFile(
+                partition,
+                new SlotRange(target.getFirstSlot(), target.getLastSlot()),
+                splits,
+                base.map(Link::number).orElse(0),
+                base.map(link -> link.file().indexOf(partition).orElseThrow()).orElse(0L),
+                reached.getIndex(),
+                reached.getTerm(),
+                target.getTimestampMillis(),
+                segments.stream()
+                        .filter(segment -> segment.changes() == base.isPresent())
+                        .mapToLong(Segment::events)
+                        .sum(),
+                segments.stream().mapToLong(Segment::bytes).sum(),
+                segments.get(0).crc32c(),
+                segments);
+    }
+}

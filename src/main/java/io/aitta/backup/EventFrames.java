@@ -1,0 +1,35 @@
+package io.aitta.backup;
+
+import io.aitta.common.SizeLimits;
+import io.aitta.proto.v1.BackupEvents;
+import io.aitta.proto.v1.Event;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.util.List;
+
+/** Encodes changes as frames. A frame is its length (4 bytes, big-endian) and a compressed {@link BackupEvents}. */
+public final class EventFrames {
+    private EventFrames() {}
+
+    public static byte[] encode(BackupEvents events) throws IOException {
+        byte[] payload = BackupFormat.SEGMENTED.compress(events.toByteArray());
+        return ByteBuffer.allocate(Integer.BYTES + payload.length)
+                .putInt(payload.length)
+                .put(payload)
+                .array();
+    }
+
+    /** Returns the changes of the next frame; null at the end of the stream. */
+    public static List<Event> read(InputStream in) throws IOException {
+        byte[] length = in.readNBytes(Integer.BYTES);
+        if (length.length == 0) {
+            return null;
+        }
+        byte[] payload = new byte[ByteBuffer.wrap(length).getInt()];
+        new DataInputStream(in).readFully(payload);
+        return BackupEvents.parseFrom(BackupFormat.SEGMENTED.decompress(payload, SizeLimits.ENTRY))
+                .getEventsList();
+    }
+}

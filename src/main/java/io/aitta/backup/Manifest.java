@@ -1,0 +1,259 @@
+package io.aitta.backup;
+
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import io.aitta.common.SlotMap;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableOptions;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/**
+ * Describes one backup. It is written last: a backup without it is incomplete.
+ *
+ * @param number the backup's number, starting at 1
+ * @param directory the name of the directory in the repository that holds the backup's files
+ * @param clusterId the cluster that was backed up
+ * @param startedMillis when the backup started, in Unix milliseconds, by the cluster's clock. The backup has all writes
+ *     that were acknowledged before that time
+ * @param completedMillis when the backup was complete, by the same clock
+ */
+public record Manifest(
+        int number,
+        String directory,
+        String clusterId,
+        long startedMillis,
+        long completedMillis,
+        Scope scope,
+        List<TableBackup> tables) {
+    /**
+     * What is backed up or restored.
+     *
+     * @param table empty for all tables
+     * @param tablesOnly whether users and scripts are left out; always true if a single table is named
+     */
+    public record Scope(Optional<String> table, boolean tablesOnly) {
+        public static final Scope CLUSTER = new Scope(Optional.empty(), false);
+
+        public Scope {
+            tablesOnly |= table.isPresent();
+        }
+
+        public static Scope of(String table) {
+            return new Scope(Optional.of(table), true);
+        }
+
+        public boolean covers(Scope other) {
+            return (table.isEmpty() || table.equals(other.table)) && (!tablesOnly || other.tablesOnly);
+        }
+
+        public boolean includes(String name) {
+            return table.map(name::equals).orElse(true);
+        }
+    }
+
+    public Manifest {
+        tables = List.copyOf(tables);
+    }
+
+    /** The size of all files in bytes. */
+    public long bytes() {
+        return tables.stream().mapToLong(TableBackup::bytes).sum();
+    }
+
+    /** The number of keys and changes. */
+    public long events() {
+        return tables.stream().mapToLong(TableBackup::events).sum();
+    }
+
+    /** Whether the backup can be restored without earlier ones. */
+    public boolean holdsAllData() {
+        return tables.stream().flatMap(table -> table.files().stream()).allMatch(PartitionFile::holdsAllData);
+    }
+
+    /**
+     * The earliest time that can be restored from this backup, in Unix milliseconds. The backup contains no write from
+     * after this time.
+     */
+    public long restorableFromMillis() {
+        return tables.stream()
+                .flatMap(table -> table.files().stream())
+                .mapToLong(PartitionFile::timestampMillis)
+                .reduce(completedMillis, Math::max);
+    }
+
+    /** The numbers of the earlier backups on which its files are based. */
+    Set<Integer> bases() {
+        return tables.stream()
+                .flatMap(table -> table.files().stream())
+                .filter(file -> !file.holdsAllData() && file.base() != number)
+                .map(PartitionFile::base)
+                .collect(Collectors.toSet());
+    }
+
+    /**
+     * Returns the table with this name that was created in this topology epoch; empty if the backup does not have it.
+     */
+    public Optional<TableBackup> table(String name, long epoch) {
+        return tables.stream()
+                .filter(table -> table.name().equals(name) && table.epoch() == epoch)
+                .findFirst();
+    }
+
+    /**
+     * A table in a backup.
+     *
+     * @param epoch the topology epoch in which the table was created
+     * @param learners the number of learners of each partition, by zone
+     * @param options the table's options. Every field is set, so that applying them replaces all options of an existing
+     *     table
+     * @param files one file for each partition, sorted by partition number. Each slot is in exactly one file
+     */
+    public record TableBackup(
+            String name,
+            long epoch,
+            boolean sharded,
+            int replicas,
+            Map<String, Integer> learners,
+            TableOptions options,
+            List<PartitionFile> files) {
+        public TableBackup {
+            files = List.copyOf(files);
+        }
+
+        static TableBackup of(Table table, List<PartitionFile> files) {
+            return new TableBackup(
+                    table.getName(),
+                    table.getCreatedEpoch(),
+                    table.getSharded(),
+                    table.getReplicas(),
+                    new TreeMap<>(table.getLearnersMap()),
+                    withDefaults(table.getOptions()),
+                    files);
+        }
+
+        /**
+         * Sets every option explicitly. An option that was never set gets its default: zero, empty, or the first enum
+         * constant after UNSPECIFIED.
+         */
+        private static TableOptions withDefaults(TableOptions options) {
+            var all = TableOptions.newBuilder();
+            for (var field : TableOptions.getDescriptor().getFields()) {
+                boolean isEnum = field.getType() == FieldDescriptor.Type.ENUM;
+                all.setField(field, isEnum ? field.getEnumType().findValueByNumber(1) : all.getField(field));
+            }
+            return all.mergeFrom(options).build();
+        }
+
+        public int partitions() {
+            return files.size();
+        }
+
+        public boolean hasAllSlots() {
+            return new SlotMap(files.stream().collect(Collectors.toMap(PartitionFile::partition, PartitionFile::slots)))
+                    .isComplete();
+        }
+
+        /** Returns a copy without the table's value size limit. */
+        public TableBackup withoutMaxValueBytes() {
+            var unlimited = options.toBuilder().setMaxValueBytes(0).build();
+            return new TableBackup(name, epoch, sharded, replicas, learners, unlimited, files);
+        }
+
+        public long bytes() {
+            return files.stream().mapToLong(PartitionFile::bytes).sum();
+        }
+
+        public long events() {
+            return files.stream().mapToLong(PartitionFile::events).sum();
+        }
+    }
+
+    /**
+     * One stored file of a partition's backup, with the records of one response stream from the cluster.
+     *
+     * @param number the segment's position among the partition's segments, starting at 0. The first segments may have
+     *     been discarded, if the partition's backup had to start again
+     * @param changes whether it has changes from the binlog, instead of rows
+     * @param events the number of changes, or of keys
+     * @param bytes the size of the file, which is compressed
+     * @param crc32c the checksum of the file, in hexadecimal
+     */
+    public record Segment(int number, boolean changes, long events, long bytes, String crc32c) {}
+
+    /**
+     * The backup of one partition. It is one logical file, which is stored in segments. A full backup has segments of
+     * rows. If these were read at different log indexes, it also has the changes from the first index to the last.
+     *
+     * @param slots the slots that the partition owned at the end of the file. Changes from before a split may be in
+     *     other slots too
+     * @param splits by the number of each child that was split off during the changes, the log index of the split
+     * @param base the number of the base backup; 0 if the file is a full backup. The first changes of a child
+     *     are based on its parent's file in the same backup
+     * @param afterIndex the log index after which the changes start; 0 in a full backup
+     * @param index the log index at which the file ends
+     * @param term the Raft term at that log index
+     * @param timestampMillis the time of the newest write, on the primary's clock; 0 if there was none
+     * @param events the number of changes in an incremental backup, or of keys in a full backup
+     * @param bytes the size of all segments
+     * @param crc32c the checksum of the first segment
+     * @param segments the segments in the order in which they were read. A manifest of release 0.1.0 lists none, and
+     *     the file then has a single segment
+     */
+    public record PartitionFile(
+            int partition,
+            SlotRange slots,
+            Map<Integer, Long> splits,
+            int base,
+            long afterIndex,
+            long index,
+            long term,
+            long timestampMillis,
+            long events,
+            long bytes,
+            String crc32c,
+            List<Segment> segments) {
+        public PartitionFile {
+            segments = segments == null
+                    ? List.of(new Segment(0, base != 0, events, bytes, crc32c))
+                    : List.copyOf(segments);
+        }
+
+        /** Whether this is a full rather than an incremental backup of the partition. */
+        public boolean holdsAllData() {
+            return base == 0;
+        }
+
+        /**
+         * The log index after which the next backup of partition {@code successor} continues, if that is this partition
+         * or a child among its {@link #splits}; otherwise empty.
+         */
+        OptionalLong indexOf(int successor) {
+            if (successor == partition) {
+                return OptionalLong.of(index);
+            }
+            return splits.containsKey(successor) ? OptionalLong.of(splits.get(successor)) : OptionalLong.empty();
+        }
+
+        BackupPosition position(long tableEpoch, int successor) {
+            return BackupPosition.newBuilder()
+                    .setTableEpoch(tableEpoch)
+                    .setIndex(indexOf(successor).orElseThrow())
+                    .setTerm(term)
+                    .build();
+        }
+    }
+
+    /** Returns the name of a segment in the repository. */
+    static String fileName(String directory, String table, long epoch, int partition, int segment) {
+        String suffix = segment == 0 ? "" : "-" + segment;
+        return String.format(Locale.ROOT, "%s/%s.%d/%05d%s.records", directory, table, epoch, partition, suffix);
+    }
+}

@@ -1,0 +1,88 @@
+package io.aitta.backup.restore;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.types.ElementCodec;
+import io.aitta.proto.v1.Event;
+import io.aitta.transfer.Checkpoint;
+import io.aitta.transfer.Pump;
+import io.aitta.transfer.Row;
+import io.aitta.transfer.RowSplitter;
+import java.io.IOException;
+import java.time.InstantSource;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+
+/** The keys of one table in a backup. The stored rows of a collection are decoded into elements. Not thread-safe. */
+final class BackupRows implements Pump.Source<BackupRows.Key> {
+    /**
+     * The key that a row belongs to. It carries the key's absolute expiry time, because a {@link Row} only has a
+     * relative time to live.
+     */
+    record Key(ByteString name, OptionalLong expiresAtMillis) {
+        static Key of(Event event) {
+            return new Key(
+                    event.getKey(),
+                    event.hasExpiresAtMillis() ? OptionalLong.of(event.getExpiresAtMillis()) : OptionalLong.empty());
+        }
+    }
+
+    /** Produces the events of a table, as {@link ChangeReplay} does for a partition. */
+    @FunctionalInterface
+    interface Replay {
+        void into(ChangeReplay.Rows events) throws IOException;
+    }
+
+    private final Replay replay;
+
+    /** The collection whose rows are arriving; null if there is none. */
+    private Event collection;
+
+    private ElementCodec codec;
+    private RowSplitter parts;
+
+    BackupRows(Replay replay) {
+        this.replay = replay;
+    }
+
+    /**
+     * Returns a sink that leaves out the keys that have expired.
+     *
+     * @param clock the cluster's time
+     */
+    static Pump.Sink<Key> unlessExpired(Pump.Sink<Key> sink, InstantSource clock) {
+        return (key, row) -> key.expiresAtMillis.orElse(Long.MAX_VALUE) <= clock.millis()
+                ? CompletableFuture.completedStage(false)
+                : sink.write(key, row);
+    }
+
+    @Override
+    public void read(Checkpoint.State from, Pump<Key> pump) throws IOException {
+        replay.into(event -> take(event, pump));
+        endCollection();
+    }
+
+    private void take(Event event, Pump<Key> pump) {
+        if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
+            event.getFieldsList()
+                    .forEach(row -> codec.decode(row.getName(), row.getValue()).ifPresent(parts::add));
+            return;
+        }
+        endCollection();
+        var key = Key.of(event);
+        if (event.getKind() == Event.Kind.KIND_SET) {
+            pump.write(key, new Row(key.name, event.getValue(), OptionalLong.empty()));
+        } else {
+            collection = event;
+            codec = new ElementCodec(event.getType());
+            parts = new RowSplitter(key.name, event.getType(), OptionalLong.empty(), part -> pump.write(key, part));
+        }
+    }
+
+    private void endCollection() {
+        if (collection != null) {
+            codec.decodeMetadata(collection.getValue()).ifPresent(parts::add);
+            parts.flush();
+            collection = null;
+        }
+    }
+}

@@ -1,0 +1,305 @@
+package io.aitta.backup.restore;
+
+import com.google.common.io.Closer;
+import com.google.protobuf.ByteString;
+import io.aitta.backup.BackupChain;
+import io.aitta.backup.BackupChain.Link;
+import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupStorage;
+import io.aitta.backup.Manifest.Segment;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.types.Chunks;
+import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.ValueType;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.LongConsumer;
+import org.rocksdb.Options;
+import org.rocksdb.RocksDB;
+import org.rocksdb.RocksDBException;
+
+/**
+ * Computes the rows of a partition from a full backup, later incremental ones, and the log of a continuous backup. Keys
+ * without changes stream from the full backup to the receiver. Only keys with changes, and hashes whose fields expire,
+ * are assembled in a temporary database on the local disk. For one use by one thread.
+ */
+final class ChangeReplay {
+    /** Receives SET for a string, and for a collection EXPIRY_CHANGED followed by FIELDS_CHANGED for its rows. */
+    @FunctionalInterface
+    interface Rows {
+        void row(Event row) throws IOException;
+    }
+
+    @FunctionalInterface
+    private interface Changes {
+        /**
+         * @param mayLackKey whether the changed key may be missing from the rows so far. If false, a missing key means
+         *     that the backup is corrupt
+         */
+        void accept(EventReader source, Event change, boolean mayLackKey) throws IOException, RocksDBException;
+    }
+
+    private final BackupStorage storage;
+    private final Path temporary;
+    private final SlotRange slots;
+    private final List<Link> links;
+    private final Optional<ChangeSpool> logged;
+    private final long untilMillis;
+    private final LongConsumer progress;
+    private final ChangedKeys changed;
+    private final Closer resources = Closer.create();
+
+    /** The temporary database; null until it is needed. */
+    private ReplayedRows database;
+
+    /**
+     * @param temporary the directory in which the database is created
+     * @param slots the slots of the partition. Files from before a split also have events of other slots, which are
+     *     skipped
+     * @param links a full backup, followed by incremental ones. Empty for a table that only the log has
+     * @param logged the changes from the log of a continuous backup that follow those files; empty if no log is used
+     * @param untilMillis later changes are left out; in Unix milliseconds
+     * @param progress is called after each record with a number of bytes. These numbers add up to the size of the files
+     */
+    ChangeReplay(
+            BackupStorage storage,
+            Path temporary,
+            SlotRange slots,
+            List<Link> links,
+            Optional<ChangeSpool> logged,
+            long untilMillis,
+            LongConsumer progress) {
+        this.storage = storage;
+        this.temporary = temporary;
+        this.slots = slots;
+        this.links = links;
+        this.logged = logged;
+        this.untilMillis = untilMillis;
+        this.progress = progress;
+        long changesInFiles = links.stream()
+                .flatMap(link -> link.file().segments().stream())
+                .filter(Segment::changes)
+                .mapToLong(Segment::events)
+                .sum();
+        this.changed =
+                new ChangedKeys(changesInFiles + logged.map(ChangeSpool::events).orElse(0L));
+    }
+
+    /** @throws BackupException if the temporary database fails */
+    void run(Rows rows) throws IOException {
+        try (resources) {
+            forEachChange(bytes -> progress.accept(0), (source, change, mayLackKey) -> changed.add(change));
+            if (!changed.isEmpty()) {
+                // An unusable directory must fail the restore before the first row is written.
+                database();
+            }
+            if (!links.isEmpty()) {
+                readFullBackup(rows);
+            }
+            forEachChange(progress, this::apply);
+            if (database != null) {
+                database.forEach(rows);
+            }
+        } catch (RocksDBException e) {
+            throw ScratchDirectory.unusable(e.getMessage(), e);
+        }
+    }
+
+    /** Reads the changes that the restore needs, in their order. */
+    private void forEachChange(LongConsumer bytesRead, Changes receiver) throws IOException, RocksDBException {
+        for (Link link : links) {
+            try (var changes = new SegmentEvents(storage, link, true, bytesRead)) {
+                for (Event change = changes.next(); change != null; change = changes.next()) {
+                    if (isWanted(link, change)) {
+                        receiver.accept(changes, change, hasSeveralSnapshots(link));
+                    }
+                }
+            }
+        }
+        if (logged.isPresent()) {
+            try (var changes = logged.get().read(bytesRead)) {
+                for (Event change = changes.next(); change != null; change = changes.next()) {
+                    if (isInSlots(change)) {
+                        receiver.accept(changes, change, false);
+                    }
+                }
+            }
+        }
+    }
+
+    private void readFullBackup(Rows rows) throws IOException, RocksDBException {
+        Link full = links.get(0);
+        long elementsLeft = 0;
+        try (var events = new SegmentEvents(storage, full, false, progress);
+                var collections = new UnchangedCollections(full)) {
+            for (Event event = events.next(); event != null; event = events.next()) {
+                if (!isUnchanged(event)) {
+                    if (isInSlots(event) && changed.mayContain(event.getKey())) {
+                        apply(full, events, event);
+                    }
+                } else if (event.getKind() == Event.Kind.KIND_SET) {
+                    rows.row(event);
+                } else if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
+                    elementsLeft += event.getFieldsCount();
+                    collections.keepIfPacked(event);
+                } else {
+                    elementsLeft -= collections.restore(event, rows);
+                }
+            }
+            if (elementsLeft != 0) {
+                throw events.corrupt("ends a backup that has rows of a collection without its key");
+            }
+        }
+    }
+
+    private boolean isWanted(Link link, Event change) {
+        return isInSlots(change) && BackupChain.isWithin(link, change.getTimestampMillis(), untilMillis);
+    }
+
+    /** Whether an event of the full backup is restored as it is. */
+    private boolean isUnchanged(Event event) {
+        return isInSlots(event) && !changed.mayContain(event.getKey()) && !changed.isInDeletedRange(event.getKey());
+    }
+
+    /**
+     * Whether an event affects the slots that are being restored. Slot ranges are only ever divided, so a range
+     * deletion covers either all of these slots or none.
+     */
+    private boolean isInSlots(Event event) {
+        return event.getKind() == Event.Kind.KIND_RANGE_DELETED
+                ? slots.overlaps(new SlotRange(event.getFirstSlot(), event.getLastSlot()))
+                : slots.contains(KeyHash.slotOf(event.getKey().toByteArray()));
+    }
+
+    private ReplayedRows database() throws RocksDBException {
+        if (database == null) {
+            var scratch = ScratchDirectory.create(temporary);
+            resources.register(scratch::close);
+            var options = new Options().setCreateIfMissing(true);
+            resources.register(options::close);
+            database = new ReplayedRows(RocksDB.open(options, scratch.database().toString()));
+            resources.register(database::close);
+        }
+        return database;
+    }
+
+    private void apply(Link link, EventReader source, Event event) throws IOException, RocksDBException {
+        apply(source, event, hasSeveralSnapshots(link));
+    }
+
+    private void apply(EventReader source, Event event, boolean mayLackKey) throws IOException, RocksDBException {
+        var rows = database();
+        switch (event.getKind()) {
+            case KIND_SET -> rows.set(event);
+            case KIND_DELETE, KIND_EXPIRED -> rows.remove(event.getKey());
+            case KIND_EXPIRY_CHANGED -> {
+                if (!rows.expire(event) && !mayLackKey) {
+                    throw source.corrupt("changes the time to live of a key that does not exist");
+                }
+            }
+            case KIND_FIELDS_CHANGED -> rows.changeFields(event);
+            case KIND_RANGE_DELETED -> rows.removeRange(new KeySpan(event.getKey(), event.getTo()));
+            case KIND_PATCHED, KIND_UNSPECIFIED, UNRECOGNIZED ->
+                throw source.corrupt("holds a change of a kind that this release does not know");
+        }
+    }
+
+    /**
+     * Whether the link is a full backup that was read from several snapshots. Its rows may then be newer than some of
+     * its changes, so a change may refer to a key that the rows lack, because a later change has deleted it.
+     */
+    private static boolean hasSeveralSnapshots(Link link) {
+        return link.file().holdsAllData() && link.file().segments().size() > 1;
+    }
+
+    /**
+     * Restores the collections that have no changes. A full backup has the rows of all collections first, and then
+     * their keys with the types, in the same order. So this class is a second reader of the same file: it reads the
+     * rows while the main reader reads the keys. The exception is a packed collection, whose rows directly precede its
+     * key, and come from the main reader.
+     */
+    private final class UnchangedCollections implements AutoCloseable {
+        private final Link full;
+        private final SegmentEvents events;
+
+        /**
+         * The event that was read ahead and not returned yet, because it belongs to a later collection; null if there
+         * is none.
+         */
+        private Event ahead;
+
+        /** The rows of the packed collection whose key comes next; null if there is none. */
+        private Event packed;
+
+        private boolean isExhausted;
+        private long elements;
+
+        UnchangedCollections(Link full) {
+            this.full = full;
+            this.events = new SegmentEvents(storage, full, false, bytes -> progress.accept(0));
+        }
+
+        void keepIfPacked(Event rows) {
+            packed = isPacked(rows) ? rows : null;
+        }
+
+        private static boolean isPacked(Event rows) {
+            return rows.getType() != ValueType.VALUE_TYPE_UNSPECIFIED;
+        }
+
+        /** Restores a collection or a chunked string, and returns the number of its stored rows. */
+        long restore(Event header, Rows rows) throws IOException, RocksDBException {
+            elements = 0;
+            var key = header.getKey();
+            if (header.getType() == ValueType.VALUE_TYPE_STRING) {
+                var string = new Chunks.Assembler(0, Chunks.lengthIn(header.getValue()));
+                for (Event part = next(key); part != null; part = next(key)) {
+                    part.getFieldsList().forEach(chunk -> string.add(chunk.getName(), chunk.getValue()));
+                }
+                rows.row(ReplayedRows.asString(header, string));
+            } else if (ReplayedRows.hasExpiringFields(header)) {
+                for (Event part = next(key); part != null; part = next(key)) {
+                    apply(full, events, part);
+                }
+                apply(full, events, header);
+            } else {
+                rows.row(header);
+                for (Event part = next(key); part != null; part = next(key)) {
+                    rows.row(part);
+                }
+            }
+            return elements;
+        }
+
+        /** Returns the next rows of this key; null if it has no more. */
+        private Event next(ByteString key) throws IOException {
+            if (packed != null && packed.getKey().equals(key)) {
+                Event part = packed;
+                packed = null;
+                elements += part.getFieldsCount();
+                return part;
+            }
+            while (ahead == null && !isExhausted) {
+                Event event = events.next();
+                isExhausted = event == null || event.getKind() != Event.Kind.KIND_FIELDS_CHANGED || isPacked(event);
+                ahead = !isExhausted && isUnchanged(event) ? event : null;
+            }
+            if (ahead == null || !ahead.getKey().equals(key)) {
+                return null;
+            }
+            Event part = ahead;
+            ahead = null;
+            elements += part.getFieldsCount();
+            return part;
+        }
+
+        @Override
+        public void close() throws IOException {
+            events.close();
+        }
+    }
+}

@@ -1,0 +1,130 @@
+package io.aitta.backup.restore;
+
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
+
+import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupLog;
+import io.aitta.backup.EventFrames;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.BackupEvents;
+import io.aitta.proto.v1.Event;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.TreeSet;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
+
+/**
+ * A temporary file with the changes for one range of slots, which a restore has taken from a {@link BackupLog}. The
+ * file is open only while it is used, because a restore may have thousands of such files. Not thread-safe.
+ */
+final class ChangeSpool {
+    private final SlotRange slots;
+    private final Supplier<Path> newFile;
+
+    /** The first slots of the {@link #parts}. */
+    private final NavigableSet<Integer> cuts = new TreeSet<>();
+
+    /** Null while there are no changes. */
+    private Path file;
+
+    private long events;
+    private long bytes;
+
+    /** @param newFile returns an unused path in the temporary directory */
+    ChangeSpool(SlotRange slots, Supplier<Path> newFile) {
+        this.slots = slots;
+        this.newFile = newFile;
+        cuts.add(slots.first());
+    }
+
+    /** @throws BackupException if the temporary directory cannot be written */
+    void append(List<Event> changes) {
+        for (Event change : changes) {
+            if (change.getKind() == Event.Kind.KIND_RANGE_DELETED) {
+                cutAt(change.getFirstSlot());
+                cutAt(change.getLastSlot() + 1);
+            }
+        }
+        if (file == null) {
+            file = newFile.get();
+        }
+        try {
+            byte[] frame = EventFrames.encode(
+                    BackupEvents.newBuilder().addAllEvents(changes).build());
+            Files.write(file, frame, CREATE, APPEND);
+            bytes += frame.length;
+        } catch (IOException e) {
+            throw ScratchDirectory.unusable(e.toString(), e);
+        }
+        events += changes.size();
+    }
+
+    private void cutAt(int slot) {
+        if (slots.contains(slot)) {
+            cuts.add(slot);
+        }
+    }
+
+    /**
+     * Divides the slots so that each deletion of a range covers all slots of a part or none, as {@link ChangeReplay}
+     * requires. There are several parts only if the changes come from several partitions.
+     */
+    List<SlotRange> parts() {
+        var parts = new ArrayList<SlotRange>();
+        for (int first : cuts) {
+            Integer next = cuts.higher(first);
+            parts.add(new SlotRange(first, next == null ? slots.last() : next - 1));
+        }
+        return parts;
+    }
+
+    long events() {
+        return events;
+    }
+
+    long bytes() {
+        return bytes;
+    }
+
+    /** @param progress receives numbers of bytes as the file is read, which add up to about {@link #bytes} */
+    EventReader read(LongConsumer progress) throws IOException {
+        InputStream in =
+                file == null ? InputStream.nullInputStream() : new BufferedInputStream(Files.newInputStream(file));
+        return new EventReader() {
+            private Iterator<Event> frame = Collections.emptyIterator();
+
+            @Override
+            public Event next() throws IOException {
+                while (!frame.hasNext()) {
+                    var changes = EventFrames.read(in);
+                    if (changes == null) {
+                        return null;
+                    }
+                    progress.accept((long) ((double) bytes / events * changes.size()));
+                    frame = changes.iterator();
+                }
+                return frame.next();
+            }
+
+            @Override
+            public BackupException.Corrupt corrupt(String problem) {
+                return new BackupException.Corrupt("the log of the continuous backup " + problem);
+            }
+
+            @Override
+            public void close() throws IOException {
+                in.close();
+            }
+        };
+    }
+}

@@ -1,0 +1,240 @@
+package io.aitta.backup.restore;
+
+import com.google.protobuf.ByteString;
+import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.client.AittaClient;
+import io.aitta.client.AittaException;
+import io.aitta.client.Condition;
+import io.aitta.client.Consistency;
+import io.aitta.client.KeyRange;
+import io.aitta.client.ScanOptions;
+import io.aitta.client.SetOptions;
+import io.aitta.proto.v1.AdminGrpc;
+import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.CreateUserRequest;
+import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.ListNodesRequest;
+import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.SetTableLearnersRequest;
+import io.aitta.proto.v1.StoreScriptRequest;
+import io.aitta.proto.v1.StoredScript;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.User;
+import io.aitta.transfer.Row;
+import io.aitta.transfer.RowWriter;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/** The cluster that a backup is restored to. Thread-safe; throws {@link AittaException}. */
+public interface RestoreTarget {
+    /** Returns the table; empty if it does not exist. */
+    Optional<Table> table(String name);
+
+    boolean isEmpty(String table);
+
+    /** The cluster time, which governs key expiry. The local clock may differ. */
+    Instant now();
+
+    /** Returns the number of nodes that are up, which limits the number of replicas of a partition. */
+    int nodes();
+
+    /** Creates a table with the options from the backup. */
+    void create(String name, TableBackup like, int partitions, int replicas);
+
+    /** Applies the options from the backup to a table, and makes it sharded if the original was. */
+    void alter(String name, TableBackup like);
+
+    /**
+     * Throws unless the cluster would now accept a write with a key and a value of these sizes to an existing table.
+     * The table's own limit on the value size is disregarded. No key is changed.
+     */
+    void checkWrite(String table, int keyBytes, int valueBytes);
+
+    /** Removes all keys. */
+    void flush(String table);
+
+    /**
+     * Writes a row. The result is false if its key has expired meanwhile.
+     *
+     * @param expiresAtMillis in Unix milliseconds; empty if the key never expires
+     */
+    CompletionStage<Boolean> write(String table, Row row, OptionalLong expiresAtMillis);
+
+    void setLearners(String table, String zone, int count);
+
+    void storeScript(StoredScript script);
+
+    /**
+     * Whether the target is the cluster with this id, or has replaced that cluster by {@code --force-new-cluster} or a
+     * failover.
+     */
+    boolean isOrWas(String clusterId);
+
+    /** Creates a user with its current token. Succeeds if exactly this user exists. */
+    void createUser(User user);
+
+    /** A target backed by a client, which the caller must close. */
+    final class ClientTarget implements RestoreTarget {
+        /** The timeout for table-wide calls, which take longer with many partitions. */
+        private static final Duration LONG = Duration.ofSeconds(60);
+
+        private final AittaClient client;
+        private final Duration deadline;
+        private final Map<String, RowWriter> writers = new ConcurrentHashMap<>();
+
+        /** @param deadline the deadline of each call */
+        public ClientTarget(AittaClient client, Duration deadline) {
+            this.client = client;
+            this.deadline = deadline;
+        }
+
+        @Override
+        public Optional<Table> table(String name) {
+            return admin(deadline).listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
+                    .filter(table -> table.getName().equals(name))
+                    .findFirst();
+        }
+
+        @Override
+        public boolean isEmpty(String table) {
+            var scan = client.table(table)
+                    .withDeadline(LONG)
+                    .withConsistency(Consistency.STRONG)
+                    .scan(KeyRange.all(), ScanOptions.DEFAULT.keysOnly().limit(1));
+            try (scan) {
+                return !scan.hasNext();
+            }
+        }
+
+        @Override
+        public Instant now() {
+            return client.clusterTime().await();
+        }
+
+        @Override
+        public int nodes() {
+            return (int) admin(deadline).listNodes(ListNodesRequest.getDefaultInstance()).getNodesList().stream()
+                    .filter(node -> node.getState() == NodeState.NODE_STATE_UP)
+                    .count();
+        }
+
+        @Override
+        public void create(String name, TableBackup like, int partitions, int replicas) {
+            // A table that became sharded keeps its ordered index until its first split, but a sharded table cannot be
+            // created with one.
+            var options =
+                    like.options().toBuilder().setOrderedIndex(like.options().getOrderedIndex() && !like.sharded());
+            admin().createTable(CreateTableRequest.newBuilder()
+                    .setName(name)
+                    .setPartitions(partitions)
+                    .setSinglePartition(!like.sharded())
+                    .setReplicas(replicas)
+                    .setOptions(options)
+                    .build());
+        }
+
+        @Override
+        public void alter(String name, TableBackup like) {
+            admin().alterTable(AlterTableRequest.newBuilder()
+                    .setSharded(like.sharded())
+                    .setName(name)
+                    .setOptions(like.options().toBuilder().clearOrderedIndex())
+                    .build());
+        }
+
+        private AdminGrpc.AdminBlockingStub admin() {
+            return admin(LONG);
+        }
+
+        private AdminGrpc.AdminBlockingStub admin(Duration limit) {
+            return client.admin().withDeadlineAfter(limit.toNanos(), TimeUnit.NANOSECONDS);
+        }
+
+        @Override
+        public void checkWrite(String table, int keyBytes, int valueBytes) {
+            int limit = table(table)
+                    .map(found -> found.getOptions().getMaxValueBytes())
+                    .orElse(0);
+            boolean isAboveLimit = limit != 0 && valueBytes > limit;
+            if (isAboveLimit) {
+                setValueLimit(table, 0);
+            }
+            try {
+                // No key ever has this version, so the write is checked but never applied.
+                var never = SetOptions.DEFAULT.onlyIf(Condition.hasVersion(Long.MAX_VALUE));
+                client.table(table)
+                        .withDeadline(deadline)
+                        .set(ByteString.copyFrom(new byte[keyBytes]), ByteString.copyFrom(new byte[valueBytes]), never)
+                        .await();
+            } finally {
+                if (isAboveLimit) {
+                    setValueLimit(table, limit);
+                }
+            }
+        }
+
+        private void setValueLimit(String table, int bytes) {
+            admin().alterTable(AlterTableRequest.newBuilder()
+                    .setName(table)
+                    .setOptions(TableOptions.newBuilder().setMaxValueBytes(bytes))
+                    .build());
+        }
+
+        @Override
+        public void flush(String table) {
+            client.table(table).withDeadline(LONG).flush().await();
+        }
+
+        @Override
+        public CompletionStage<Boolean> write(String table, Row row, OptionalLong expiresAtMillis) {
+            var writer = writers.computeIfAbsent(
+                    table, name -> new RowWriter(client.table(name).withDeadline(deadline), false, false));
+            return expiresAtMillis.isPresent()
+                    ? writer.writeExpiringAt(row, expiresAtMillis.getAsLong())
+                    : writer.write(row);
+        }
+
+        @Override
+        public void setLearners(String table, String zone, int count) {
+            admin().setTableLearners(SetTableLearnersRequest.newBuilder()
+                    .setTable(table)
+                    .setZone(zone)
+                    .setCount(count)
+                    .build());
+        }
+
+        @Override
+        public boolean isOrWas(String clusterId) {
+            var topology = admin(deadline).getTopology(GetTopologyRequest.getDefaultInstance());
+            return topology.getClusterId().equals(clusterId)
+                    || topology.getFormerClusterIdsList().contains(clusterId);
+        }
+
+        @Override
+        public void createUser(User user) {
+            admin().createUser(CreateUserRequest.newBuilder()
+                    .setName(user.getName())
+                    .addAllGrants(user.getGrantsList())
+                    .setNoScripts(user.getNoScripts())
+                    .setTokenHash(user.getTokenHash())
+                    .build());
+        }
+
+        @Override
+        public void storeScript(StoredScript script) {
+            client.backup()
+                    .withDeadlineAfter(LONG.toNanos(), TimeUnit.NANOSECONDS)
+                    .storeScript(
+                            StoreScriptRequest.newBuilder().setScript(script).build());
+        }
+    }
+}

@@ -1,9 +1,0 @@
-/**
- * Creates, verifies and restores backups, as a client of the cluster ({@code aitta.v1.Backup}). Start with
- * {@link io.aitta.cli.tools.backup.BackupCreator} and {@link io.aitta.cli.tools.backup.Restore}.
- * {@link io.aitta.cli.tools.backup.ContinuousBackup} adds a log of all changes ({@code BackupLog}), which
- * {@code ChangeShipper} writes and {@code StagedLog} prepares for a restore.
- * {@link io.aitta.cli.tools.backup.BackupRepository} has the layout, and says why concurrent runs are safe. It is the same
- * in a directory and in S3: only {@code BackupStorage} differs. docs/BACKUP.md describes usage and limits.
- */
-package io.aitta.cli.tools.backup;

@@ -1,5 +1,0 @@
-/**
- * Checks the binlogs and the store of a stopped node for corruption. It writes nothing, and rejects a directory that a
- * running node uses. Start with {@link io.aitta.cli.tools.inspect.Inspection}.
- */
-package io.aitta.cli.tools.inspect;

@@ -1,0 +1,119 @@
+package io.aitta.kv.redis.collections;
+
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.redis.Aggregate;
+import io.aitta.kv.redis.Glob;
+import io.aitta.kv.redis.Invocation;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Registry;
+import io.aitta.kv.redis.Replies;
+import io.aitta.kv.redis.ScanOptions;
+import io.aitta.kv.types.SortedSetValue;
+import io.aitta.kv.types.SortedSetValue.Entry;
+import io.aitta.proto.v1.RedisReply;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * One page of SSCAN, ZSCAN or HSCAN. The cursors of the first two are positions in the collection, so no node has to
+ * remember them. The position in a hash is a name, which does not fit into a cursor: the Redis port keeps those, and
+ * the HSCAN of this class, which scripts and gRPC use, returns all matches at once.
+ */
+public final class ElementScan {
+    private static final long DEFAULT_COUNT = 10;
+
+    /** Like Redis, a scan returns a sorted set of up to this size in one page. */
+    private static final long SMALL = 128;
+
+    private final Invocation call;
+    private final long cursor;
+    private final ScanOptions options;
+    private final List<ByteString> found = new ArrayList<>();
+
+    private long visited;
+    private long visitedBytes;
+
+    public static void register(Registry registry) {
+        registry.add("hscan", -3, READ, Keys.ONE, call -> new ElementScan(call, true)::hash);
+        registry.add("sscan", -3, READ, Keys.ONE, call -> new ElementScan(call, false)::set);
+        registry.add("zscan", -3, READ, Keys.ONE, call -> new ElementScan(call, false)::sortedSet);
+    }
+
+    private ElementScan(Invocation call, boolean isHash) {
+        this.call = call;
+        cursor = ScanOptions.cursor(call, 2);
+        options = ScanOptions.read(call, 3, true);
+        if (options.namesOnly() && !isHash) {
+            throw RedisException.syntax();
+        }
+    }
+
+    private RedisReply hash(KeySpace keys) throws Rejected {
+        HashCommands.open(call, keys)
+                .visit(
+                        ByteString.EMPTY,
+                        (name, value) -> options.namesOnly() ? add(keys, name) : add(keys, name, value));
+        return reply(0);
+    }
+
+    private RedisReply set(KeySpace keys) throws Rejected {
+        var set = SetCommands.open(call, keys, 1);
+        long remaining = cursor == 0 ? set.size() : Math.min(cursor, set.size());
+        boolean isSmall = set.size() <= SetCommands.MAX_ORDERED_INTEGERS;
+        set.visitBelow(remaining, member -> add(keys, member) && !isFull(isSmall));
+        Collections.reverse(found);
+        return ScanOptions.reply(
+                remaining - visited, isSmall ? SetCommands.inNumericOrder(found).orElse(found) : found);
+    }
+
+    private RedisReply sortedSet(KeySpace keys) throws Rejected {
+        var set = SortedSetCommands.open(call, keys, 1);
+        if (cursor == 0 && set.size() <= SMALL) {
+            set.visit(SortedSetValue.ALL, entry -> add(keys, entry) && !isFull(true));
+            if (visited == set.size()) {
+                return reply(0);
+            }
+            found.clear();
+            visited = 0;
+            visitedBytes = 0;
+        }
+        long[] hash = {-1};
+        boolean hasMore = set.visitByHash(cursor, entry -> {
+            // A cursor cannot point between members with the same hash.
+            long previous = hash[0];
+            hash[0] = entry.hash();
+            return (hash[0] == previous || !isFull(set.size() <= SMALL)) && add(keys, entry);
+        });
+        return reply(hasMore ? hash[0] : 0);
+    }
+
+    private boolean add(KeySpace keys, Entry entry) {
+        return add(keys, entry.member(), Replies.number(entry.score()).getText());
+    }
+
+    /** Adds an element if its name, which comes first, matches. Always returns true. */
+    private boolean add(KeySpace keys, ByteString... element) {
+        visited++;
+        visitedBytes += Aggregate.ITEM_BYTES + element[0].size();
+        if (options.pattern().orElse(Glob.ALL).matches(element[0].toByteArray(), keys::checkTime)) {
+            Stream.of(element).map(call::hold).forEach(found::add);
+        }
+        return true;
+    }
+
+    private boolean isFull(boolean isSmall) {
+        return visitedBytes >= SizeLimits.FIELDS_READ || !isSmall && visited >= options.count(DEFAULT_COUNT);
+    }
+
+    private RedisReply reply(long next) {
+        return ScanOptions.reply(next, found);
+    }
+}

@@ -1,0 +1,211 @@
+package io.aitta.kv.redis.collections;
+
+import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.redis.Aggregate;
+import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.redis.Invocation;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.Numbers;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Registry;
+import io.aitta.kv.redis.Replies;
+import io.aitta.kv.types.Decimal;
+import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.HashValue;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiPredicate;
+import java.util.function.LongFunction;
+
+/** Commands on hashes. */
+public final class HashCommands {
+
+    private HashCommands() {}
+
+    public static void register(Registry registry) {
+        registry.add("hdel", -3, SHRINK, Keys.ONE, HashCommands::delete);
+        registry.add("hexists", 3, READ, Keys.ONE, HashCommands::exists);
+        registry.add("hget", 3, READ, Keys.ONE, HashCommands::get);
+        registry.add("hgetall", 2, READ, Keys.ONE, call -> all(call, true, true));
+        registry.add("hincrby", 4, GROW, Keys.ONE, HashCommands::increment);
+        registry.add("hincrbyfloat", 4, GROW, Keys.ONE, HashCommands::incrementByDecimal);
+        registry.add("hkeys", 2, READ, Keys.ONE, call -> all(call, true, false));
+        registry.add("hlen", 2, READ, Keys.ONE, HashCommands::length);
+        registry.add("hmget", -3, READ, Keys.ONE, HashCommands::getMany);
+        registry.add("hmset", -4, GROW, Keys.ONE, call -> set(call, added -> Replies.OK));
+        registry.add("hset", -4, GROW, Keys.ONE, call -> set(call, Replies::integer));
+        registry.add("hsetnx", 4, GROW, Keys.ONE, HashCommands::setIfMissing);
+        registry.add("hstrlen", 3, READ, Keys.ONE, HashCommands::valueLength);
+        registry.add("hvals", 2, READ, Keys.ONE, call -> all(call, false, true));
+        var newer = registry.since(Feature.REDIS_8);
+        newer.add("hgetdel", -5, SHRINK, Keys.ONE, HashCommands::getAndDelete);
+        newer.add("hgetex", -5, GROW, Keys.ONE, ExpiringFields::get);
+        newer.add("hsetex", -6, GROW, Keys.ONE, ExpiringFields::set);
+    }
+
+    // ---- reading ------------------------------------------------------------------------------------------------
+
+    static HashValue open(Invocation call, KeySpace keys) throws Rejected {
+        return new HashValue(call.open(keys, 1, ValueType.VALUE_TYPE_HASH));
+    }
+
+    private static Optional<ByteString> field(Invocation call, KeySpace keys) throws Rejected {
+        return open(call, keys).get(call.bytes(2));
+    }
+
+    static Action get(Invocation call) {
+        return keys -> Replies.bulkOrNil(field(call, keys));
+    }
+
+    static Action exists(Invocation call) {
+        return keys -> Replies.flag(field(call, keys).isPresent());
+    }
+
+    static Action valueLength(Invocation call) {
+        return keys ->
+                Replies.integer(field(call, keys).orElse(ByteString.EMPTY).size());
+    }
+
+    static Action length(Invocation call) {
+        return keys -> Replies.integer(open(call, keys).size());
+    }
+
+    static Action getMany(Invocation call) {
+        return keys -> {
+            var hash = open(call, keys);
+            var values = new Aggregate(call, Replies.array());
+            call.from(2).forEach(name -> values.add(Replies.bulkOrNil(hash.get(name))));
+            return values.build();
+        };
+    }
+
+    /** HGETALL, HKEYS and HVALS; or a page of them, for the Redis port's HSCAN. */
+    static Action all(Invocation call, boolean withNames, boolean withValues) {
+        return keys -> {
+            var reply = withNames && withValues ? Replies.map() : Replies.array();
+            var fields = new Aggregate(call, reply);
+            BiPredicate<ByteString, ByteString> add = (name, value) -> withNames && withValues
+                    ? fields.add(Replies.bulk(name), Replies.bulk(value))
+                    : fields.add(Replies.bulk(withNames ? name : value));
+            var from = call.cursor() == null ? ByteString.EMPTY : Elements.after(call.cursor());
+            open(call, keys).visit(from, call.pageSize() == 0 ? add : page(call.pageSize(), reply, add));
+            return fields.build();
+        };
+    }
+
+    /** Stops a visitor at the end of a page. If more fields follow, the reply's cursor is the name of the last one. */
+    private static BiPredicate<ByteString, ByteString> page(
+            int size, RedisReply.Builder reply, BiPredicate<ByteString, ByteString> visitor) {
+        return new BiPredicate<>() {
+            private ByteString lastName;
+            private int count;
+            private long bytes;
+
+            @Override
+            public boolean test(ByteString name, ByteString value) {
+                if (count >= size || bytes >= SizeLimits.FIELDS_READ) {
+                    reply.setNext(lastName);
+                    return false;
+                }
+                lastName = name;
+                count++;
+                // The value was read, even if the reply leaves it out.
+                bytes += Aggregate.ITEM_BYTES + name.size() + value.size();
+                return visitor.test(name, value);
+            }
+        };
+    }
+
+    // ---- writing ------------------------------------------------------------------------------------------------
+
+    static HashValue openToWrite(Invocation call, KeySpace keys, List<ByteString> names) throws Rejected {
+        return HashValue.openToWrite(keys, call.bytes(1), names, call.defaultTimeToLiveMillis());
+    }
+
+    /** @param toReply gets the number of new fields */
+    static Action set(Invocation call, LongFunction<RedisReply> toReply) {
+        if (call.size() % 2 != 0) {
+            throw call.wrongArity();
+        }
+        var fields = new ArrayList<HashField>();
+        for (int i = 2; i < call.size(); i += 2) {
+            fields.add(field(call.fieldName(i), call.newValue(i + 1)));
+        }
+        return keys -> toReply.apply(HashValue.set(keys, call.bytes(1), fields, call.defaultTimeToLiveMillis()));
+    }
+
+    static Action setIfMissing(Invocation call) {
+        var set = set(call, Replies::integer);
+        return keys -> field(call, keys).isPresent() ? Replies.flag(false) : set.run(keys);
+    }
+
+    static Action delete(Invocation call) {
+        return keys -> {
+            var hash = openToWrite(call, keys, call.from(2));
+            long deleted = call.from(2).stream().filter(hash::delete).count();
+            hash.save("hdel");
+            return Replies.integer(deleted);
+        };
+    }
+
+    static Action getAndDelete(Invocation call) {
+        var names = FieldExpiryCommands.names(call, 2, FieldExpiryCommands.BAD_COUNT);
+        return keys -> {
+            var hash = openToWrite(call, keys, names);
+            var values = new Aggregate(call, Replies.array());
+            for (var name : names) {
+                values.add(Replies.bulkOrNil(hash.get(name)));
+                hash.delete(name);
+            }
+            hash.save("hdel");
+            return values.build();
+        };
+    }
+
+    static Action increment(Invocation call) {
+        long amount = call.integer(3);
+        var name = call.fieldName(2);
+        return keys -> {
+            var old = field(call, keys);
+            if (old.isPresent() && Decimal.parse(old.get()).isEmpty()) {
+                throw new RedisException(ErrorReason.NOT_A_NUMBER, "ERR hash value is not an integer");
+            }
+            long sum = Decimal.add(old, amount);
+            put(call, keys, name, ByteString.copyFromUtf8(Long.toString(sum)));
+            return Replies.integer(sum);
+        };
+    }
+
+    static Action incrementByDecimal(Invocation call) {
+        String amount = Numbers.decimal(call.text(3), "ERR value is NaN or Infinity");
+        var name = call.fieldName(2);
+        return keys -> {
+            var sum = Numbers.add(field(call, keys), amount, "ERR hash value is not a float");
+            put(call, keys, name, sum);
+            return Replies.bulk(sum);
+        };
+    }
+
+    private static void put(Invocation call, KeySpace keys, ByteString name, ByteString value) throws Rejected {
+        var hash = openToWrite(call, keys, List.of(name));
+        hash.put(name, value);
+        hash.save(call.text(0));
+    }
+
+    private static HashField field(ByteString name, ByteString value) {
+        return HashField.newBuilder().setName(name).setValue(value).build();
+    }
+}

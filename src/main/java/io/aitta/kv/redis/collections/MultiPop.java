@@ -1,0 +1,28 @@
+package io.aitta.kv.redis.collections;
+
+import io.aitta.kv.redis.Arguments;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.RedisException;
+import java.util.List;
+
+/**
+ * The arguments of LMPOP, ZMPOP and their blocking forms.
+ *
+ * @param keys their positions
+ * @param fromEnd whether to pop the last elements instead of the first
+ */
+record MultiPop(List<Integer> keys, boolean fromEnd, long count) {
+    /** @param position that of the number of keys */
+    static MultiPop at(Arguments call, int position, String firstWord, String lastWord) {
+        long keyCount = call.atLeast(position, 1, "ERR numkeys should be greater than 0");
+        if (keyCount >= call.size() - position - 1) {
+            throw RedisException.syntax();
+        }
+        int where = position + 1 + (int) keyCount;
+        boolean fromEnd = call.choice(where, firstWord, lastWord) == 1;
+        boolean hasCount = call.hasAfter(where + 1) && call.word(where + 1).equals("COUNT");
+        long count = hasCount ? call.atLeast(where + 2, 1, "ERR count should be greater than 0") : 1;
+        call.requireAtMost(where + (hasCount ? 3 : 1));
+        return new MultiPop(Keys.counted(position).positions(call), fromEnd, count);
+    }
+}

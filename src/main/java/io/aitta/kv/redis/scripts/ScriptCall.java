@@ -1,0 +1,217 @@
+package io.aitta.kv.redis.scripts;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
+import io.aitta.common.Feature;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.redis.Arguments;
+import io.aitta.kv.redis.DataCommand;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.Glob;
+import io.aitta.kv.redis.Invocation;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Registry;
+import io.aitta.kv.redis.Replies;
+import io.aitta.kv.redis.ScanOptions;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.Script;
+import io.aitta.proto.v1.RedisReply;
+import java.util.List;
+import java.util.Set;
+
+/** One call of a script: its keys and arguments, and the rules for the commands that it sends. */
+public final class ScriptCall {
+    /** The commands of the Redis port that Redis would know in a script. */
+    private static final Set<String> NOT_ALLOWED = Set.of(
+            "auth",
+            "client",
+            "cluster",
+            "command",
+            "config",
+            "dbsize",
+            "discard",
+            "eval",
+            "eval_ro",
+            "evalsha",
+            "evalsha_ro",
+            "exec",
+            "flushall",
+            "flushdb",
+            "hello",
+            "info",
+            "monitor",
+            "multi",
+            "psubscribe",
+            "quit",
+            "randomkey",
+            "reset",
+            "script",
+            "select",
+            "subscribe",
+            "unwatch",
+            "watch");
+
+    private static final int FIRST_KEY = 3;
+
+    private final Invocation call;
+    private final int keyCount;
+    private final boolean isReadOnly;
+
+    /** The keys whose changes invalidate the caller's cache; null if it has none. */
+    private Set<ByteString> tracked;
+    /** A key that was used and is not in {@link #tracked}; null if there is none. */
+    private ByteString untracked;
+    /** The reply of a script that writes is not one to cache. */
+    private boolean hasWritten;
+
+    /**
+     * The receiving node turns EVAL into EVALSHA, and attaches the script. Read-only scripts run on the primary too.
+     * All count as SHRINK, because the rule for full disks applies to each of their commands.
+     */
+    public static void register(Registry registry) {
+        registry.add(
+                "evalsha", -3, DataCommand.Access.SHRINK, Keys.counted(2), call -> new ScriptCall(call, false)::run);
+        registry.add(
+                "evalsha_ro", -3, DataCommand.Access.SHRINK, Keys.counted(2), call -> new ScriptCall(call, true)::run);
+    }
+
+    private ScriptCall(Invocation call, boolean isReadOnlyCommand) {
+        this.call = call;
+        long count = call.integer(2);
+        if (count < 0 || count > call.size() - FIRST_KEY) {
+            throw new RedisException(
+                    "ERR Number of keys can't be " + (count < 0 ? "negative" : "greater than number of args"));
+        } else if (script().getCode().isEmpty()) {
+            throw Scripts.notFound();
+        } else if (isReadOnlyCommand && script().getWrites()) {
+            throw new RedisException("ERR Can not execute a script with write flag using *_ro command.");
+        } else if (script().getNoCluster() && call.table().getSharded()) {
+            throw new RedisException("ERR Can not run script on cluster, 'no-cluster' flag is set.");
+        }
+        keyCount = (int) count;
+        isReadOnly = isReadOnlyCommand || script().hasWrites() && !script().getWrites();
+    }
+
+    private RedisReply run(KeySpace keys) {
+        hasWritten = false;
+        untracked = null;
+        tracked = script().getCallerTracksKeys() ? Set.copyOf(declaredKeys()) : null;
+        var reply = ScriptEngine.run(this, keys);
+        if (untracked != null && !hasWritten) {
+            throw RedisException.limit("the script has read the key '" + TextFormat.escapeBytes(untracked)
+                    + "', which it does not declare, so CLIENT TRACKING could not invalidate its reply; "
+                    + "declare the key, or use a connection without tracking");
+        }
+        return reply;
+    }
+
+    /** See {@link KeySpace#maxBytes}. */
+    int maxBytes() {
+        return call.maxBytes();
+    }
+
+    Script script() {
+        return call.script();
+    }
+
+    List<ByteString> declaredKeys() {
+        return call.from(FIRST_KEY).subList(0, keyCount);
+    }
+
+    List<ByteString> arguments() {
+        return call.from(FIRST_KEY + keyCount);
+    }
+
+    boolean isPermitted(DataCommand command) {
+        return command.isRead() || script().getCallerMayWrite();
+    }
+
+    /** @throws RedisException if the script may not send this command */
+    RedisReply execute(RedisCommand command, KeySpace keys, Runnable checkLimits) {
+        String name = command.getArguments(0).toStringUtf8();
+        if (NOT_ALLOWED.contains(name)) {
+            throw new RedisException("ERR This Redis command is not allowed from script");
+        }
+        var arguments = new Arguments(name, command.getArgumentsList());
+        if (name.equals("keys") || name.equals("scan")) {
+            var scan = new ScriptScan(
+                    keys, call.table().getSharded() ? this::isInDeclaredSlot : key -> true, checkLimits, maxBytes());
+            requireOneSlot(name, requireArity(arguments, name.equals("keys") ? 2 : -2));
+            return name.equals("keys") ? scan.all(arguments) : scan.page(arguments);
+        }
+        var definition = DataCommands.find(command);
+        if (definition == null) {
+            return executePortCommand(name, arguments);
+        }
+        requireArity(arguments, definition.arity());
+        if (isReadOnly && !definition.isRead()) {
+            throw new RedisException("ERR Write commands are not allowed from read-only scripts.");
+        } else if (!isPermitted(definition)) {
+            throw new RedisException(
+                    "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
+        } else if (call.table().getSharded()
+                && !DataCommands.keysOf(command).stream().allMatch(this::isInDeclaredSlot)) {
+            throw new RedisException("ERR Script attempted to access keys that do not hash to the same slot");
+        } else if (name.startsWith("xread") && definition.blocking(arguments).isPresent()) {
+            throw new RedisException("ERR " + name + " command is not allowed with BLOCK option from scripts");
+        }
+        if (definition.access() == DataCommand.Access.GROW) {
+            keys.requireDiskSpace();
+        }
+        hasWritten |= !definition.isRead();
+        if (tracked != null && untracked == null) {
+            untracked = DataCommands.keysOf(command).stream()
+                    .filter(key -> !tracked.contains(key))
+                    .findFirst()
+                    .orElse(null);
+        }
+        return DataCommands.runNested(command, call.table(), keys);
+    }
+
+    /** In a sharded table a script sees one slot, so a KEYS or SCAN that could match other keys would be incomplete. */
+    private void requireOneSlot(String name, Arguments scan) {
+        if (!call.table().getSharded()
+                || !Feature.COMPLETE_SCRIPT_SCANS.isEnabledAt(call.table().getClusterVersion())) {
+            return;
+        }
+        var pattern = name.equals("keys")
+                ? new Glob(scan.bytes(1).toByteArray())
+                : ScanOptions.read(scan, 2, false).pattern().orElse(Glob.ALL);
+        var slots = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix())).slots();
+        if (keyCount == 0 || !slots.equals(SlotRange.ofKey(call.bytes(FIRST_KEY).toByteArray()))) {
+            throw RedisException.limit(
+                    "in a sharded table, '" + name + "' in a script needs a pattern with the hash tag"
+                            + " of the declared keys before any wildcard, such as {user:1}*; scan other keys outside the script");
+        }
+    }
+
+    private boolean isInDeclaredSlot(ByteString key) {
+        return keyCount > 0
+                && KeyHash.slotOf(key.toByteArray())
+                        == KeyHash.slotOf(call.bytes(FIRST_KEY).toByteArray());
+    }
+
+    /** The commands that the Redis port serves outside of scripts. */
+    private static RedisReply executePortCommand(String name, Arguments arguments) {
+        return switch (name) {
+            case "echo" -> Replies.bulk(requireArity(arguments, 2).bytes(1));
+            case "ping" ->
+                arguments.size() == 1
+                        ? Replies.status("PONG")
+                        : Replies.bulk(requireArity(arguments, 2).bytes(1));
+            case "wait" -> Replies.integer(0);
+            default -> throw new RedisException("ERR Unknown Redis command called from script");
+        };
+    }
+
+    private static Arguments requireArity(Arguments arguments, int arity) {
+        if (!arguments.hasArity(arity)) {
+            throw new RedisException("ERR Wrong number of args calling Redis command from script");
+        }
+        return arguments;
+    }
+}

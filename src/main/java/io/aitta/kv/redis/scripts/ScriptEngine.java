@@ -1,0 +1,246 @@
+package io.aitta.kv.redis.scripts;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Replies;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.lua.Limits;
+import io.aitta.lua.LuaFunction;
+import io.aitta.lua.LuaStack;
+import io.aitta.lua.LuaStack.Type;
+import io.aitta.lua.Sandbox;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.Script;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import java.util.ArrayDeque;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+
+/** A {@link Sandbox} with the {@code redis} library. Engines are pooled, because they keep their scripts compiled. */
+final class ScriptEngine {
+    /** More scripts than this run at the same time only if they are slow, and then a new engine costs little. */
+    private static final int MAX_IDLE = Math.max(8, Runtime.getRuntime().availableProcessors());
+
+    private static final ArrayDeque<ScriptEngine> IDLE = new ArrayDeque<>();
+
+    private final Sandbox sandbox = new Sandbox(Map.of(
+            "redis.call", stack -> command(stack, true),
+            "redis.pcall", stack -> command(stack, false),
+            "redis.acl_check_cmd", this::checkPermission,
+            "redis.setresp", this::setProtocol,
+            "redis.error_reply", stack -> simpleReply(stack, true),
+            "redis.status_reply", stack -> simpleReply(stack, false),
+            "redis.sha1hex", ScriptEngine::sha,
+            // Clients cannot write to the node's log, and the binlog always gets all effects.
+            "redis.log", stack -> 0,
+            "redis.set_repl", stack -> 0,
+            "redis.replicate_commands", stack -> stack.push(true)));
+
+    private ScriptCall call;
+    private KeySpace keys;
+    private LuaReplies replies;
+
+    /**
+     * Set when a command of the running script has missed the caches; otherwise null. The script gets an ordinary error,
+     * because an aborted sandbox cannot be reused, and a new one costs more than the disk read. Whatever the script then
+     * does is discarded.
+     */
+    private RowReader.NotCached miss;
+
+    /** An error in the script is its reply, and keeps its earlier writes. An exception aborts the operation. */
+    static RedisReply run(ScriptCall call, KeySpace keys) {
+        long limitNanos = keys.beginScript();
+        var engine = Objects.requireNonNullElseGet(takeIdle(), ScriptEngine::new);
+        engine.call = call;
+        engine.keys = keys;
+        engine.replies = new LuaReplies(keys, call.maxBytes());
+        engine.sandbox.allowRequestsOf(call.maxBytes());
+        engine.sandbox.allowSharedMemory(!keys.isTrial());
+        try {
+            return engine.runUnlessMiss(limitNanos);
+        } catch (Limits.TimedOut timedOut) {
+            throw keys.timeLimitExceeded();
+        } finally {
+            keys.countScriptTime(engine.sandbox.elapsedNanos());
+            engine.release();
+        }
+    }
+
+    private RedisReply runUnlessMiss(long limitNanos) {
+        RedisReply reply;
+        try {
+            reply = sandbox.run(limitNanos, this::evaluate);
+        } catch (RuntimeException aborted) {
+            throw miss == null ? aborted : miss;
+        }
+        if (miss != null) {
+            throw miss;
+        }
+        return reply;
+    }
+
+    static void compile(Script script, long limitNanos) {
+        var engine = Objects.requireNonNullElseGet(takeIdle(), ScriptEngine::new);
+        try {
+            engine.sandbox.run(limitNanos, stack -> engine.load(script, stack)).ifPresent(error -> {
+                throw new RedisException(error);
+            });
+        } catch (Limits.Exceeded exceeded) {
+            throw new RedisException(ErrorReason.REQUEST_TOO_LARGE, "ERR " + exceeded.getMessage());
+        } finally {
+            engine.release();
+        }
+    }
+
+    private static ScriptEngine takeIdle() {
+        synchronized (IDLE) {
+            return IDLE.poll();
+        }
+    }
+
+    private static boolean offerIdle(ScriptEngine engine) {
+        synchronized (IDLE) {
+            return IDLE.size() < MAX_IDLE && IDLE.offerFirst(engine);
+        }
+    }
+
+    private void release() {
+        call = null;
+        keys = null;
+        miss = null;
+        sandbox.allowSharedMemory(true);
+        if (!sandbox.isReusable() || !offerIdle(this)) {
+            sandbox.close();
+        }
+    }
+
+    /** Pushes the script as a function, or returns why it does not compile. */
+    private Optional<String> load(Script script, LuaStack stack) {
+        return sandbox.load(script.getSha(), () -> Scripts.codeOf(script))
+                ? Optional.empty()
+                : Optional.of("ERR Error compiling script (new function): " + stack.string(-1));
+    }
+
+    private RedisReply evaluate(LuaStack stack) {
+        var script = call.script();
+        var error = load(script, stack);
+        if (error.isPresent()) {
+            return LuaReplies.error(error.get());
+        }
+        replies.push(stack, Replies.bulks(call.declaredKeys()));
+        sandbox.setGlobal("KEYS");
+        replies.push(stack, Replies.bulks(call.arguments()));
+        sandbox.setGlobal("ARGV");
+        if (sandbox.call()) {
+            return replies.pop(stack);
+        }
+        String message =
+                switch (stack.type(-1)) {
+                    case STRING, NUMBER -> "ERR " + stack.string(-1);
+                    case TABLE -> stack.get("err") == Type.STRING ? stack.string(-1) : "ERR unknown error";
+                    default -> "ERR " + stack.type(-1);
+                };
+        return LuaReplies.error(
+                message + " script: " + script.getSha() + ", on @user_script:" + sandbox.errorLine() + ".");
+    }
+
+    private int command(LuaStack stack, boolean raisesErrors) {
+        if (miss != null) {
+            // The script has caught the error.
+            throw miss;
+        }
+        RedisReply reply;
+        try {
+            reply = call.execute(commandOn(stack), keys, stack::checkLimits);
+        } catch (RowReader.NotCached cold) {
+            miss = cold;
+            stack.resize(0);
+            return raise(stack, cold.getMessage());
+        } catch (RedisException rejected) {
+            reply = DataCommands.replyUnlessLimit(rejected);
+        }
+        sandbox.extendTime(keys.earnScriptTime());
+        stack.resize(0);
+        replies.push(stack, reply);
+        return raisesErrors && reply.getKind() == RedisReply.Kind.ERROR ? LuaFunction.RAISE : 1;
+    }
+
+    private RedisCommand commandOn(LuaStack stack) {
+        int count = stack.size();
+        if (count == 0) {
+            throw new RedisException("ERR Please specify at least one argument for this redis lib call");
+        }
+        var command = RedisCommand.newBuilder();
+        long bytes = 0;
+        for (int i = 1; i <= count; i++) {
+            var argument =
+                    switch (stack.type(i)) {
+                        case STRING -> UnsafeByteOperations.unsafeWrap(stack.bytes(i));
+                        case NUMBER -> LuaReplies.format(stack.number(i));
+                        default ->
+                            throw new RedisException("ERR Lua redis lib command arguments must be strings or integers");
+                    };
+            bytes += argument.size();
+            if (bytes > call.maxBytes()) {
+                throw new Limits.Exceeded("the limit of " + call.maxBytes() + " bytes for a command");
+            }
+            if (argument.size() > SizeLimits.FIELDS_READ) {
+                keys.hold(argument.size());
+            }
+            command.addArguments(
+                    i > 1
+                            ? argument
+                            : ByteString.copyFromUtf8(argument.toStringUtf8().toLowerCase(Locale.ROOT)));
+        }
+        return command.build();
+    }
+
+    private int checkPermission(LuaStack stack) {
+        var name = ByteString.copyFromUtf8(stack.string(1).toLowerCase(Locale.ROOT));
+        var command =
+                DataCommands.find(RedisCommand.newBuilder().addArguments(name).build());
+        return command == null
+                ? raise(stack, "Invalid command passed to redis.acl_check_cmd()")
+                : stack.push(call.isPermitted(command));
+    }
+
+    private int setProtocol(LuaStack stack) {
+        double version = stack.number(1);
+        if (version != 2 && version != 3) {
+            return raise(stack, "RESP version must be 2 or 3.");
+        }
+        replies.useResp3(version == 3);
+        return 0;
+    }
+
+    private static int simpleReply(LuaStack stack, boolean isError) {
+        if (stack.size() != 1 || stack.type(1) != Type.STRING) {
+            stack.push("ERR wrong number or type of arguments");
+            return stack.wrap("err");
+        }
+        if (isError) {
+            String text = stack.string(1).replaceFirst("^-", "");
+            stack.push(text.contains(" ") ? text : "ERR " + text);
+        }
+        return stack.wrap(isError ? "err" : "ok");
+    }
+
+    private static int sha(LuaStack stack) {
+        return stack.size() != 1
+                ? raise(stack, "wrong number of arguments")
+                : stack.push(Scripts.sha(UnsafeByteOperations.unsafeWrap(stack.bytes(1))));
+    }
+
+    private static int raise(LuaStack stack, String message) {
+        stack.push("ERR " + message);
+        stack.wrap("err");
+        return LuaFunction.RAISE;
+    }
+}

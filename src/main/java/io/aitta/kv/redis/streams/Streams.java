@@ -1,0 +1,147 @@
+package io.aitta.kv.redis.streams;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.redis.Arguments;
+import io.aitta.kv.redis.Invocation;
+import io.aitta.kv.redis.Numbers;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Replies;
+import io.aitta.kv.stream.ConsumerGroup;
+import io.aitta.kv.stream.StreamId;
+import io.aitta.kv.stream.StreamValue;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import java.util.List;
+import java.util.Optional;
+
+/** The arguments and replies that the commands on streams share. Methods throw {@link RedisException}. */
+public final class Streams {
+    private Streams() {}
+
+    static StreamValue open(Invocation call, KeySpace keys, int position) throws Rejected {
+        return new StreamValue(call.open(keys, position, ValueType.VALUE_TYPE_STREAM));
+    }
+
+    static StreamValue existing(Invocation call, KeySpace keys, int position) throws Rejected {
+        var stream = open(call, keys, position);
+        if (!stream.exists()) {
+            throw new RedisException("ERR no such key");
+        }
+        return stream;
+    }
+
+    /** For commands that begin with a key and a group. */
+    static ConsumerGroup group(Arguments call, StreamValue stream) {
+        return stream.group(call.bytes(2)).orElseThrow(() -> noGroup(call.text(1), call.text(2), ""));
+    }
+
+    static RedisException noGroup(String key, String group, String context) {
+        return new RedisException("NOGROUP No such key '" + key + "' or consumer group '" + group + "'" + context);
+    }
+
+    /** For commands that begin with a subcommand, a key and a group. */
+    static ConsumerGroup subcommandGroup(Arguments call, StreamValue stream) {
+        return stream.group(call.bytes(3))
+                .orElseThrow(() -> new RedisException(
+                        "NOGROUP No such consumer group '" + call.text(3) + "' for key name '" + call.text(2) + "'"));
+    }
+
+    /** The name of a group or consumer that may be created. Each pending entry repeats the latter. */
+    static ByteString newName(Invocation call, int position) {
+        if (call.bytes(position).size() > call.table().getMaxKeyBytes()) {
+            throw RedisException.tooLarge(
+                    "name of a group or consumer", call.table().getMaxKeyBytes());
+        }
+        return call.bytes(position);
+    }
+
+    /** The keyspace event of a command that creates its consumer if needed. Ask before it does. */
+    static String consumerEvent(ConsumerGroup group, ByteString consumer) {
+        return group.consumer(consumer).isEmpty() ? "xgroup-createconsumer" : KeySpace.SILENT;
+    }
+
+    public static void require(boolean condition, String message) {
+        if (!condition) {
+            throw new RedisException("ERR " + message);
+        }
+    }
+
+    public static long integer(Arguments call, int position, String message) {
+        return Numbers.read(call.bytes(position)).orElseThrow(() -> new RedisException("ERR " + message));
+    }
+
+    /** The option at a position, in upper case; empty if its value is missing. */
+    public static String option(Arguments call, int position) {
+        return call.hasAfter(position) ? call.word(position) : "";
+    }
+
+    // ---- ids
+
+    static Optional<StreamId> tryId(String text, long missingSequence) {
+        int dash = text.indexOf('-');
+        try {
+            return Optional.of(new StreamId(
+                    Long.parseUnsignedLong(dash < 0 ? text : text.substring(0, dash)),
+                    dash < 0 ? missingSequence : Long.parseUnsignedLong(text.substring(dash + 1))));
+        } catch (NumberFormatException invalid) {
+            return Optional.empty();
+        }
+    }
+
+    static StreamId id(String text) {
+        return id(text, 0);
+    }
+
+    private static StreamId id(String text, long missingSequence) {
+        return tryId(text, missingSequence)
+                .orElseThrow(() -> new RedisException("ERR Invalid stream ID specified as stream command argument"));
+    }
+
+    static List<StreamId> ids(List<ByteString> arguments) {
+        return arguments.stream().map(argument -> id(argument.toStringUtf8())).toList();
+    }
+
+    /** Reads an end of a range, and returns the outermost id that it includes. */
+    static StreamId bound(String text, boolean isEnd) {
+        if (text.equals("-") || text.equals("+")) {
+            return text.equals("-") ? StreamId.ZERO : StreamId.MAX;
+        } else if (!text.startsWith("(")) {
+            return id(text, isEnd ? -1 : 0);
+        }
+        var excluded = id(text.substring(1), isEnd ? -1 : 0);
+        require(
+                !excluded.equals(isEnd ? StreamId.ZERO : StreamId.MAX),
+                "invalid " + (isEnd ? "end" : "start") + " ID for the interval");
+        return isEnd ? excluded.previous() : excluded.next();
+    }
+
+    // ---- replies
+
+    static RedisReply reply(StreamId id) {
+        return Replies.bulk(id.toString());
+    }
+
+    static RedisReply entry(StreamId id, ByteString row) {
+        return entry(id, Optional.of(StreamValue.fieldsIn(row)));
+    }
+
+    /** @param fields empty if the entry was deleted */
+    static RedisReply entry(StreamId id, Optional<List<ByteString>> fields) {
+        return Replies.array(reply(id), fields.map(Replies::bulks).orElse(Replies.NIL_ARRAY));
+    }
+
+    static RedisReply help(String command, String... subcommands) {
+        return Replies.array()
+                .addElements(Replies.status(command + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"))
+                .addAllElements(Lists.transform(List.of(subcommands), Replies::status))
+                .build();
+    }
+
+    /** More items than this never fit into a reply, so no command needs to look at more. */
+    static int maxItems(Invocation call) {
+        return call.maxBytes() / Replies.ELEMENT_BYTES + 1;
+    }
+}

@@ -1,0 +1,299 @@
+package io.aitta.kv.redis.strings;
+
+import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+
+import com.google.common.base.Enums;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.redis.Invocation;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.Numbers;
+import io.aitta.kv.redis.Ranks;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Registry;
+import io.aitta.kv.redis.Replies;
+import io.aitta.kv.types.StringValue;
+import io.aitta.kv.types.Strings;
+import java.util.Arrays;
+import java.util.List;
+import java.util.OptionalLong;
+
+/** Commands on the bits of strings. Bit 0 is the highest bit of the first byte. */
+public final class BitCommands {
+    private static final String BAD_OFFSET = "ERR bit offset is not an integer or out of range";
+    private static final long MAX_BITS = 1L << 32;
+
+    /** How much of a string BITCOUNT and BITPOS read at a time. */
+    private static final int WINDOW_BYTES = 64 << 10;
+
+    /** Short operands are padded, so BITOP works on more bytes than it reads. */
+    private static final int MAX_WORK_BYTES = SizeLimits.MAX_REQUEST;
+
+    /** The operators of BITOP, each with the least number of source keys. */
+    private enum Operator {
+        AND(1),
+        OR(1),
+        XOR(1),
+        NOT(1),
+        ONE(1),
+        DIFF(2),
+        DIFF1(2),
+        ANDOR(2);
+
+        final int minSources;
+
+        Operator(int minSources) {
+            this.minSources = minSources;
+        }
+
+        /** Adds a byte of a source after the first to what the earlier ones of these have yielded. */
+        int accumulate(int rest, int next) {
+            return this == AND ? rest & next : this == XOR ? rest ^ next : rest | next;
+        }
+
+        /** @param repeated the bits that are set in more than one source after the first */
+        int finish(int first, int rest, int repeated) {
+            return switch (this) {
+                case AND, ANDOR -> first & rest;
+                case OR -> first | rest;
+                case XOR -> first ^ rest;
+                case NOT -> ~first;
+                case ONE -> (first ^ rest) & ~repeated;
+                case DIFF -> first & ~rest;
+                case DIFF1 -> ~first & rest;
+            };
+        }
+    }
+
+    private BitCommands() {}
+
+    public static void register(Registry registry) {
+        registry.add("bitcount", -2, READ, Keys.ONE, BitCommands::count);
+        registry.add("bitfield", -2, GROW, Keys.ONE, call -> new BitFields(call, true));
+        registry.add("bitfield_ro", -2, READ, Keys.ONE, call -> new BitFields(call, false));
+        registry.add("bitop", -4, GROW, new Keys(2, -1, 1), BitCommands::combine);
+        registry.add("bitpos", -3, READ, Keys.ONE, BitCommands::find);
+        registry.add("getbit", 3, READ, Keys.ONE, BitCommands::get);
+        registry.add("setbit", 4, GROW, Keys.ONE, BitCommands::set);
+    }
+
+    /** @param unit the number of bits that the text counts in */
+    static long offset(ByteString text, int unit) {
+        long number = Numbers.read(text).orElse(-1);
+        if (number < 0 || number > (MAX_BITS - 1) / unit) {
+            throw new RedisException(BAD_OFFSET);
+        }
+        return number * unit;
+    }
+
+    /** Opens the string at the command's key, and pads it with zeros to at least so many bits. */
+    static StringValue open(Invocation call, KeySpace keys, long bits) throws Rejected {
+        var string = StringValue.open(keys, call.bytes(1), call.defaultTimeToLiveMillis());
+        long length = (bits + 7) / 8;
+        if (length > call.table().getMaxValueBytes()) {
+            throw RedisException.tooLarge("string", call.table().getMaxValueBytes());
+        }
+        if (length > string.length()) {
+            string.write((int) length - 1, ByteString.copyFrom(new byte[1]));
+        }
+        return string;
+    }
+
+    static void saveIfChanged(StringValue string) throws Rejected {
+        if (string.isWritten()) {
+            string.save("setbit");
+        }
+    }
+
+    /** Reads 1 to 64 bits as an unsigned number. Those beyond the end are 0. */
+    static long readBits(StringValue string, long offset, int width) {
+        var bytes = bytesAround(string, offset, width);
+        long value = 0;
+        for (long at = offset % 8; at < offset % 8 + width; at++) {
+            value = value << 1 | bytes.byteAt((int) (at / 8)) >> (7 - at % 8) & 1;
+        }
+        return value;
+    }
+
+    /** Writes the lowest 1 to 64 bits of a value, unless the string has them already. */
+    static void writeBits(StringValue string, long offset, int width, long value) {
+        long flipped = (readBits(string, offset, width) ^ value) << (Long.SIZE - width);
+        if (flipped != 0) {
+            byte[] bytes = bytesAround(string, offset, width).toByteArray();
+            for (long at = offset % 8; flipped != 0; at++, flipped <<= 1) {
+                bytes[(int) (at / 8)] ^= (byte) (flipped >>> (Long.SIZE - 1) << (7 - at % 8));
+            }
+            string.write((int) (offset / 8), UnsafeByteOperations.unsafeWrap(bytes));
+        }
+    }
+
+    private static ByteString bytesAround(StringValue string, long offset, int width) {
+        return string.read((int) (offset / 8), (int) ((offset + width + 7) / 8));
+    }
+
+    private static Action get(Invocation call) {
+        long offset = offset(call.bytes(2), 1);
+        return keys -> Replies.integer(readBits(open(call, keys, 0), offset, 1));
+    }
+
+    private static Action set(Invocation call) {
+        long offset = offset(call.bytes(2), 1);
+        long bit = Numbers.read(call.bytes(3)).orElse(-1);
+        if (bit != 0 && bit != 1) {
+            throw new RedisException("ERR bit is not an integer or out of range");
+        }
+        return keys -> {
+            var string = open(call, keys, offset + 1);
+            long old = readBits(string, offset, 1);
+            writeBits(string, offset, 1, bit);
+            saveIfChanged(string);
+            return Replies.integer(old);
+        };
+    }
+
+    /** Offsets of bits; {@code to} is exclusive. */
+    private record Span(long from, long to) {
+        /** Reads {@code [start [end [BYTE|BIT]]]}. */
+        static Span at(Invocation call, int position, int length) {
+            call.requireAtMost(position + 3);
+            long start = position < call.size() ? call.integer(position) : 0;
+            long end = call.hasAfter(position) ? call.integer(position + 1) : -1;
+            int unit = call.hasAfter(position + 1) && call.choice(position + 2, "BYTE", "BIT") == 1 ? 1 : 8;
+            long size = 8L * length / unit;
+            var ranks = new Ranks(start, Math.max(end, -size));
+            return new Span(ranks.first(size) * unit, (ranks.first(size) + ranks.count(size)) * unit);
+        }
+
+        /** The bits of a byte that are inside the span. */
+        int mask(int index) {
+            return 0xff >> Math.max(0, from - 8L * index) & 0xff << Math.max(0, 8L * (index + 1) - to);
+        }
+
+        /** The number of bits that are set. */
+        long count(StringValue string) {
+            long count = 0;
+            for (int first = (int) (from / 8); first < endByte(); first += WINDOW_BYTES) {
+                var window = window(string, first);
+                for (int i = 0; i < window.size(); i++) {
+                    count += Integer.bitCount(window.byteAt(i) & mask(first + i));
+                }
+            }
+            return count;
+        }
+
+        /** The offset of the first bit with this value. */
+        OptionalLong find(StringValue string, long bit) {
+            for (int first = (int) (from / 8); first < endByte(); first += WINDOW_BYTES) {
+                var window = window(string, first);
+                for (int i = 0; i < window.size(); i++) {
+                    int matches = (bit == 1 ? window.byteAt(i) : ~window.byteAt(i)) & mask(first + i);
+                    if (matches != 0) {
+                        return OptionalLong.of(8L * (first + i) + Integer.numberOfLeadingZeros(matches << 24));
+                    }
+                }
+            }
+            return OptionalLong.empty();
+        }
+
+        private ByteString window(StringValue string, int first) {
+            return string.read(first, Math.min(endByte(), first + WINDOW_BYTES));
+        }
+
+        private int endByte() {
+            return (int) ((to + 7) / 8);
+        }
+    }
+
+    private static Action count(Invocation call) {
+        return keys -> {
+            if (keys.get(call.bytes(1)).isEmpty()) {
+                return Replies.integer(0);
+            }
+            var string = open(call, keys, 0);
+            if (call.size() == 3) {
+                throw RedisException.syntax();
+            }
+            var span = Span.at(call, 2, string.length());
+            boolean isInverted = call.size() > 3 && call.integer(2) < 0 && call.integer(2) > call.integer(3);
+            return Replies.integer(isInverted ? 0 : span.count(string));
+        };
+    }
+
+    private static Action find(Invocation call) {
+        long wanted = call.integer(2);
+        if (wanted != 0 && wanted != 1) {
+            throw new RedisException("ERR The bit argument must be 1 or 0.");
+        }
+        return keys -> {
+            if (keys.get(call.bytes(1)).isEmpty()) {
+                return Replies.integer(wanted == 1 ? -1 : 0);
+            }
+            var string = open(call, keys, 0);
+            var span = Span.at(call, 3, string.length());
+            // Without an explicit end, the string counts as padded with zeros.
+            boolean findsPadding = wanted == 0 && call.size() < 5 && span.from() < span.to();
+            return Replies.integer(span.find(string, wanted).orElse(findsPadding ? span.to() : -1));
+        };
+    }
+
+    private static Action combine(Invocation call) {
+        var operator =
+                Enums.getIfPresent(Operator.class, call.word(1)).toJavaUtil().orElseThrow(RedisException::syntax);
+        if (operator.compareTo(Operator.NOT) > 0) {
+            call.requireRedis8(operator.name());
+        }
+        if (operator == Operator.NOT && call.size() != 4) {
+            throw new RedisException("ERR BITOP NOT must be called with a single source key.");
+        } else if (call.size() - 3 < operator.minSources) {
+            throw new RedisException("ERR BITOP " + operator + " must be called with at least two source keys.");
+        }
+        return keys -> {
+            byte[] result = combine(operator, call.from(3), keys);
+            if (result.length == 0) {
+                keys.delete(call.bytes(2));
+            } else {
+                keys.put(
+                        call.bytes(2),
+                        UnsafeByteOperations.unsafeWrap(result),
+                        keys.expiresAt(call.defaultTimeToLiveMillis()));
+            }
+            return Replies.integer(result.length);
+        };
+    }
+
+    /** Shorter sources are padded with zeros. */
+    private static byte[] combine(Operator operator, List<ByteString> sources, KeySpace keys) throws Rejected {
+        byte[] result =
+                Strings.get(keys, sources.get(0)).orElse(ByteString.EMPTY).toByteArray();
+        byte[] rest = new byte[result.length];
+        Arrays.fill(rest, (byte) (operator == Operator.AND ? -1 : 0));
+        byte[] repeated = {};
+        long work = 0;
+        for (var key : sources.subList(1, sources.size())) {
+            byte[] source = Strings.get(keys, key).orElse(ByteString.EMPTY).toByteArray();
+            rest = Arrays.copyOf(rest, Math.max(rest.length, source.length));
+            repeated = operator == Operator.ONE ? Arrays.copyOf(repeated, rest.length) : repeated;
+            work += rest.length;
+            if (work > MAX_WORK_BYTES) {
+                throw RedisException.tooLarge("input of BITOP", MAX_WORK_BYTES);
+            }
+            for (int i = 0; i < rest.length; i++) {
+                int next = i < source.length ? source[i] : 0;
+                if (i < repeated.length) {
+                    repeated[i] |= (byte) (rest[i] & next);
+                }
+                rest[i] = (byte) operator.accumulate(rest[i], next);
+            }
+        }
+        result = Arrays.copyOf(result, rest.length);
+        for (int i = 0; i < result.length; i++) {
+            result[i] = (byte) operator.finish(result[i], rest[i], i < repeated.length ? repeated[i] : 0);
+        }
+        return result;
+    }
+}

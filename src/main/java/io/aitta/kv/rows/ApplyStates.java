@@ -1,0 +1,51 @@
+package io.aitta.kv.rows;
+
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.Follower;
+import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Following;
+import java.util.Optional;
+
+/**
+ * Computes how the {@link Effects} of a log entry change a replica's apply state. The caller sets the index and the
+ * term.
+ */
+public final class ApplyStates {
+    private ApplyStates() {}
+
+    public static Optional<Following> followingOf(ApplyStateRecordOrBuilder state) {
+        return state.hasFollowing() ? Optional.of(state.getFollowing()) : Optional.empty();
+    }
+
+    /**
+     * Updates {@code state} in place for one log entry, and returns it.
+     *
+     * @throws IllegalArgumentException if the entry splits off anything but the highest of the owned buckets
+     */
+    public static ApplyStateRecord.Builder advance(ApplyStateRecord.Builder state, Effects effects) {
+        var following = followingOf(state);
+        for (Change change : effects.getChangesList()) {
+            following = Follower.after(following, change);
+            if (change.getFieldCount() > 0 || RowLayout.deletesAllKeys(change)) {
+                state.setMayHoldCollections(change.getFieldCount() > 0);
+            }
+        }
+        following.ifPresentOrElse(state::setFollowing, state::clearFollowing);
+        if (effects.hasSplit()) {
+            var owned = SlotRanges.of(state);
+            var departing = SlotRanges.decode(effects.getSplit().getSlots());
+            if (departing.last() != owned.last() || departing.first() % KeyHash.SLOTS_PER_BUCKET != 0) {
+                throw new IllegalArgumentException("cannot split " + departing + " off " + owned);
+            }
+            state.setSlots(SlotRanges.encode(new SlotRange(owned.first(), departing.first() - 1)))
+                    .clearOrderedIndex();
+        }
+        return state.setTimestampMillis(effects.getTimestampMillis())
+                .setRevision(effects.getRevision())
+                .setSessionFloorMillis(effects.getSessionFloorMillis());
+    }
+}

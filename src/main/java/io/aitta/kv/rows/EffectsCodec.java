@@ -1,0 +1,100 @@
+package io.aitta.kv.rows;
+
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.UnsafeByteOperations;
+import com.google.protobuf.WireFormat;
+import io.aitta.kv.types.PackedRows;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Published;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * Encodes and decodes the data of a log entry. A replica that ignored a field would diverge from its peers, so every
+ * new kind of change needs a higher {@link #RECORD_VERSION}. A new operation does not.
+ */
+public final class EffectsCodec {
+
+    public static final int RECORD_VERSION = 7;
+
+    /** The version of an entry that writes or unpacks {@link PackedRows}. Release 0.1.0 rejects it. */
+    public static final int PACKED_RECORD_VERSION = 8;
+
+    private EffectsCodec() {}
+
+    public static byte[] encode(Effects.Builder effects) {
+        int version = RECORD_VERSION;
+        for (var change : effects.getChangesList()) {
+            if (!change.getPackedRows().isEmpty() || change.getUnpackedFieldsCount() > 0) {
+                version = PACKED_RECORD_VERSION;
+            }
+        }
+        return effects.setRecordVersion(version).build().toByteArray();
+    }
+
+    /**
+     * Decodes without copying: keys and values are views of {@code entry}, which must not be modified afterwards.
+     *
+     * @throws IllegalArgumentException if the bytes are not an entry, or have another record version
+     */
+    public static Effects decode(byte[] entry) {
+        Effects effects;
+        try {
+            effects = Protos.parse(Effects.parser(), UnsafeByteOperations.unsafeWrap(entry));
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException("a log entry does not decode: " + e.getMessage(), e);
+        }
+        if (effects.getRecordVersion() != RECORD_VERSION && effects.getRecordVersion() != PACKED_RECORD_VERSION) {
+            throw new IllegalArgumentException("a log entry has record version "
+                    + Integer.toUnsignedString(effects.getRecordVersion()) + "; this release reads versions "
+                    + RECORD_VERSION + " and " + PACKED_RECORD_VERSION);
+        }
+        return effects;
+    }
+
+    /**
+     * Decodes only the timestamp and the published pub/sub messages of an entry, which is cheap enough for every entry
+     * that is applied. The result does not refer to {@code entry}.
+     *
+     * @throws IllegalArgumentException if the bytes are not an entry
+     */
+    public static Effects decodePublished(byte[] entry) {
+        var effects = Effects.newBuilder();
+        var in = CodedInputStream.newInstance(entry);
+        try {
+            for (int tag; (tag = in.readTag()) != 0; ) {
+                switch (WireFormat.getTagFieldNumber(tag)) {
+                    case Effects.TIMESTAMP_MILLIS_FIELD_NUMBER -> effects.setTimestampMillis(in.readInt64());
+                    case Effects.PUBLISHED_FIELD_NUMBER ->
+                        effects.setPublished(Published.parseFrom(in.readByteBuffer()));
+                    default -> in.skipField(tag);
+                }
+            }
+        } catch (IOException e) {
+            throw new IllegalArgumentException("a log entry does not decode: " + e.getMessage(), e);
+        }
+        return effects.build();
+    }
+
+    /** The changes in an entry as watchers see them, without replica-internal data. */
+    public static List<Change> forWatchers(Effects effects) {
+        return effects.getChangesList().stream()
+                .filter(change -> change.getKind() != Change.Kind.KIND_UNSPECIFIED)
+                .map(EffectsCodec::forWatchers)
+                .toList();
+    }
+
+    private static Change forWatchers(Change change) {
+        var visible = change.toBuilder()
+                .clearFieldCount()
+                .clearPackedRows()
+                .clearStaleExpiryMillis()
+                .clearDroppedFields()
+                .clearDroppedBuckets()
+                .clearDroppedKeys()
+                .clearDropsAllFields();
+        return (change.getKind() == Change.Kind.EXPIRY_CHANGED ? visible.clearValue() : visible).build();
+    }
+}

@@ -1,0 +1,28 @@
+package io.aitta.kv.rows;
+
+import io.aitta.common.SlotRange;
+
+/**
+ * What a scan or count reads: the keys of a span in the buckets of some slots.
+ *
+ * @param ordered whether to read the keys in key order. Otherwise they come by bucket and then by key, which is faster
+ * @param fromRandomKey whether a scan begins at a random key of the first bucket. Only for an unordered scan of all keys
+ */
+public record Selection(KeySpan span, SlotRange slots, boolean ordered, boolean fromRandomKey) {
+    public Selection(KeySpan span, SlotRange slots, boolean ordered) {
+        this(span, slots, ordered, false);
+    }
+
+    /** Selects the keys of a bucket, beginning at a random key. Needs {@link io.aitta.common.Feature#RANDOM_SEEK}. */
+    public static Selection fromRandomKeyOf(int bucket) {
+        return new Selection(KeySpan.ALL, SlotRange.ofBuckets(bucket, bucket), false, true);
+    }
+
+    public static Selection of(KeySpan span) {
+        return new Selection(span, span.slots(), false);
+    }
+
+    public Selection inKeyOrder() {
+        return new Selection(span, slots, true);
+    }
+}

@@ -1,0 +1,533 @@
+package io.aitta.kv.types;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.MeteredRows;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.rows.RowBatch;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.StoredField;
+import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.FieldRange;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.ValueType;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiPredicate;
+
+/**
+ * The rows of one collection, for the duration of one command: a sorted map from names to values, plus metadata. Each
+ * collection type is an encoding over this class, and so are large strings. Writes are buffered and visible to this handle's reads, and
+ * {@link #save} logs them as one change. So a command that fails before it saves has no effect.
+ *
+ * <p>Stored names and metadata begin with a <em>generation</em>, which is chosen when the key is created and is hidden
+ * from callers. A queue that is emptied and created again therefore does not iterate over the tombstones of its
+ * predecessors. Correctness does not depend on generations, so they may repeat. Hashes have no generation, because
+ * their names are part of the gRPC API. Neither have strings, because a new string overwrites the same chunk names.
+ *
+ * <p>A new hash, set, sorted set or list is <em>packed</em>: its rows are stored in its header, as {@link PackedRows}. Reading
+ * it takes one lookup, and deleting it leaves one tombstone. The write that makes it too large <em>unpacks</em> it into
+ * separate rows, and it stays so until it is emptied or replaced. In both encodings a change lists the rows that the command
+ * has written, for watchers and backups.
+ */
+public final class Elements {
+    /**
+     * The order of row names: by unsigned bytes. Protobuf's comparator has the same order, but uses iterators, which
+     * took a fifth of the time of SMEMBERS.
+     */
+    public static final Comparator<ByteString> ORDER = Elements::compare;
+
+    private static final int GENERATION_BYTES = Short.BYTES;
+
+    /**
+     * Up to this many rows are deleted one by one, and more with a range tombstone. Range tombstones are avoided for
+     * small deletions because each one slows down reads until it is compacted.
+     */
+    static final int FEW_ROWS = 128;
+
+    private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
+
+    private final KeySpace keys;
+    private final ByteString key;
+    private final ValueType type;
+    private final ByteString generation;
+
+    /** The common prefix of the row keys of this collection, up to and including the generation. */
+    private final byte[] prefix;
+
+    private final RowBatch writes = new RowBatch();
+
+    /** Reads the rows while the collection is not packed. */
+    private RowReader rows;
+
+    /**
+     * All rows of a packed collection, with the buffered {@link #writes} applied; null if the collection is not packed.
+     */
+    private PackedRows packed;
+
+    /**
+     * The rows that were in the header when this handle unpacked the collection. The store does not have them as
+     * separate rows yet, so {@link #save} logs them. Null unless this handle has unpacked a stored collection.
+     */
+    private RowBatch unpacked;
+
+    /** Whether the current operation had already written the collection when this handle was opened. */
+    private boolean isRewritten;
+
+    private long size;
+    private ByteString metadata = ByteString.EMPTY;
+    private long expiresAtMillis;
+    private long writtenBytes;
+
+    /** Whether the stored content of the key, if any, is to be discarded. */
+    private boolean isCleared;
+
+    private boolean isReplacement;
+    private boolean isChanged;
+
+    /** @param header the key's current row; null to begin with an empty collection */
+    private Elements(
+            KeySpace keys, ByteString key, ValueType type, StoredValue header, long timeToLiveMillis, boolean isRaw) {
+        this.keys = keys;
+        this.key = key;
+        this.type = type;
+        int generationBytes = isRaw ? 0 : generationBytes(type);
+        var stored = header != null ? header.getValue() : bigEndian(keys.version(), GENERATION_BYTES);
+        generation = stored.substring(0, Math.min(generationBytes, stored.size()));
+        prefix = RowLayout.field(key, generation);
+        rows = writes.over(keys.rows());
+        if (header == null) {
+            expiresAtMillis = keys.expiresAt(timeToLiveMillis);
+            clear();
+            isChanged = false;
+        } else {
+            expiresAtMillis = header.getExpiresAtMillis();
+            size = header.getFields();
+            metadata = stored.substring(generation.size());
+            packed = PackedRows.isPacked(header) ? packedRowsOf(header) : null;
+            isRewritten = header.getVersion() == keys.version();
+        }
+    }
+
+    private PackedRows packedRowsOf(StoredValue header) {
+        try {
+            return PackedRows.of(header);
+        } catch (IllegalArgumentException malformed) {
+            throw rows.corrupt(malformed.getMessage());
+        }
+    }
+
+    static int generationBytes(ValueType type) {
+        return type == ValueType.VALUE_TYPE_HASH || type == ValueType.VALUE_TYPE_STRING ? 0 : GENERATION_BYTES;
+    }
+
+    /**
+     * Opens the collection at a key. A missing key counts as an empty collection.
+     *
+     * @param timeToLiveMillis for a new key, 0 for none; an existing key keeps its expiry time
+     * @throws Rejected if the key holds another type
+     */
+    public static Elements open(KeySpace keys, ByteString key, ValueType type, long timeToLiveMillis) throws Rejected {
+        return new Elements(keys, key, type, keys.get(key, type).orElse(null), timeToLiveMillis, false);
+    }
+
+    /**
+     * Like {@link #open}, but row names and metadata include the generation, as they do in the store. This is for
+     * copying a collection of any type.
+     */
+    public static Elements raw(KeySpace keys, ByteString key, ValueType type, long timeToLiveMillis) throws Rejected {
+        return new Elements(keys, key, type, keys.get(key, type).orElse(null), timeToLiveMillis, true);
+    }
+
+    /** Opens the collection with this header, expired or not. */
+    public static Elements of(KeySpace keys, ByteString key, StoredValue header) {
+        return new Elements(keys, key, ValueTypes.of(header), header, 0, false);
+    }
+
+    /** An empty collection that, when saved, replaces whatever the key holds. */
+    public static Elements replace(KeySpace keys, ByteString key, ValueType type, long timeToLiveMillis) {
+        var elements = new Elements(keys, key, type, null, timeToLiveMillis, false);
+        elements.isReplacement = true;
+        return elements;
+    }
+
+    /**
+     * The stored names of all rows of a collection, even if it has expired, so that the rows can be deleted one by one.
+     * Null if there are more than {@link #FEW_ROWS}, or if the operation has no budget left to read them.
+     */
+    public static List<ByteString> fewNames(KeySpace keys, ByteString key, StoredValue header) {
+        if (Chunks.isChunked(header)) {
+            int length = Chunks.length(header);
+            return Chunks.count(length) <= FEW_ROWS ? Chunks.names(length) : null;
+        }
+        var names = new ArrayList<ByteString>();
+        if (header.getFields() <= FEW_ROWS && !keys.shouldYield()) {
+            var elements = of(keys, key, header);
+            if (elements.type == ValueType.VALUE_TYPE_HASH) {
+                // A hash has no generation, so a plain iteration over its expiry rows would step over the tombstones of
+                // all earlier expiry times. The hash's own index skips them.
+                names.addAll(new HashValue(elements).expiryRows());
+            }
+            elements.visit((name, value) -> names.add(elements.generation.concat(name))
+                    && names.size() < header.getFields()
+                    && !keys.shouldYield());
+        }
+        return names.size() == header.getFields() ? names : null;
+    }
+
+    private static int compare(ByteString one, ByteString other) {
+        for (int i = 0, length = Math.min(one.size(), other.size()); i < length; i++) {
+            int order = Byte.compareUnsigned(one.byteAt(i), other.byteAt(i));
+            if (order != 0) {
+                return order;
+            }
+        }
+        return Integer.compare(one.size(), other.size());
+    }
+
+    /** The smallest name that sorts after {@code name}. */
+    public static ByteString after(ByteString name) {
+        return name.concat(ZERO);
+    }
+
+    /**
+     * Encodes the lowest {@code bytes} bytes of a number, big-endian, so that encodings sort like the unsigned numbers.
+     */
+    public static ByteString bigEndian(long number, int bytes) {
+        return ByteString.copyFrom(
+                ByteBuffer.allocate(Long.BYTES).putLong(number).array(), Long.BYTES - bytes, bytes);
+    }
+
+    /** The inverse of {@link #bigEndian}. */
+    public static long numberAt(ByteString name, int offset, int bytes) {
+        long number = 0;
+        for (int i = offset; i < offset + bytes; i++) {
+            number = number << Byte.SIZE | name.byteAt(i) & 0xff;
+        }
+        return number;
+    }
+
+    // ---- reading ------------------------------------------------------------------------------------------------
+
+    /** The number of rows. */
+    public long size() {
+        return size;
+    }
+
+    /** See {@link KeySpace#nowMillis}. */
+    long nowMillis() {
+        return keys.nowMillis();
+    }
+
+    /**
+     * The type-specific bytes in the collection's header, such as the positions of a list's ends. Empty for a new
+     * collection.
+     */
+    public ByteString metadata() {
+        return metadata;
+    }
+
+    public Optional<ByteString> get(ByteString name) {
+        keys.checkTime();
+        if (packed != null) {
+            return Optional.ofNullable(packed.get(packedName(name)));
+        }
+        return Optional.ofNullable(rows.get(rowKey(name))).map(this::valueIn);
+    }
+
+    /** Visits all rows in the order of their names. */
+    public boolean visit(BiPredicate<ByteString, ByteString> visitor) {
+        return visit(ByteString.EMPTY, null, false, visitor);
+    }
+
+    /**
+     * Visits the rows from {@code from} (inclusive) to {@code to} (exclusive; null for the end).
+     *
+     * @param reverse whether to begin with the last row of the range
+     * @param visitor gets name and value, and returns whether to continue. The visitor must not write to this
+     *     collection
+     * @return whether the visitor stopped the iteration
+     */
+    public boolean visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
+        if (packed != null) {
+            keys.checkTime();
+            byte[] end = to == null ? null : packedName(to);
+            return packed.visit(packedName(from), end, reverse, generation.size(), visitor);
+        }
+        return (to == null || ORDER.compare(from, to) < 0)
+                && rows.visit(
+                        rowKey(from),
+                        to == null ? afterPrefix(prefix) : rowKey(to),
+                        reverse,
+                        (rowKey, row) -> visitor.test(suffix(rowKey, prefix.length), valueIn(row)));
+    }
+
+    /** The first name that {@link #visit} would find. */
+    public Optional<ByteString> firstName(ByteString from, ByteString to, boolean reverse) {
+        var found = new ArrayList<ByteString>(1);
+        visit(from, to, reverse, (name, value) -> !found.add(name));
+        return found.stream().findFirst();
+    }
+
+    // ---- writing ------------------------------------------------------------------------------------------------
+
+    /** Replaces the metadata. Every logged change of the collection repeats the metadata, so it should be small. */
+    public void setMetadata(ByteString next) {
+        isChanged |= !next.equals(metadata);
+        metadata = next;
+    }
+
+    /**
+     * Sets the expiry time of the key.
+     *
+     * @param millis in Unix milliseconds; 0 for never
+     */
+    public void expireAt(long millis) {
+        isChanged |= millis != expiresAtMillis;
+        expiresAtMillis = millis;
+    }
+
+    /** Makes {@link #save} log a change even if nothing was written. */
+    void touch() {
+        isChanged = true;
+    }
+
+    /** Writes a row, and returns whether it is new. */
+    public boolean put(ByteString name, ByteString value) {
+        boolean isNew = get(name).isEmpty();
+        size += isNew ? 1 : 0;
+        update(name, value);
+        return isNew;
+    }
+
+    /** Writes a row that is known to be new, which saves a read. */
+    public void insert(ByteString name, ByteString value) {
+        size++;
+        update(name, value);
+    }
+
+    /** Overwrites a row that is known to exist. */
+    public void update(ByteString name, ByteString value) {
+        write(name, rowWith(value));
+        if (packed != null) {
+            var next = packed.with(packedName(name), value);
+            if (next == null) {
+                unpack();
+            } else {
+                packed = next;
+            }
+        }
+    }
+
+    /** Deletes a row, and returns whether it existed. */
+    public boolean delete(ByteString name) {
+        boolean exists = get(name).isPresent();
+        if (exists) {
+            remove(name);
+        }
+        return exists;
+    }
+
+    /** Deletes a row that is known to exist. */
+    public void remove(ByteString name) {
+        size--;
+        write(name, RowBatch.TOMBSTONE);
+        if (packed != null) {
+            packed = packed.without(packedName(name));
+        }
+    }
+
+    private void write(ByteString name, byte[] row) {
+        int bytes = prefix.length + name.size() + row.length + MeteredRows.ROW_OVERHEAD;
+        writtenBytes += bytes;
+        hold(writtenBytes, bytes);
+        writes.put(rowKey(name), row);
+        isChanged = true;
+    }
+
+    /** An upper bound for the number of rows that the current operation can write within its size limit. */
+    public int maxWrittenRows() {
+        return keys.rows().maxBytes() / MeteredRows.ROW_OVERHEAD;
+    }
+
+    /**
+     * Accounts for the memory of a row that is buffered, or that a command has collected in order to write or delete
+     * it. Aborts the operation if such rows exceed its size limit.
+     *
+     * @param totalBytes the size of all such rows so far, including the new row
+     * @param bytes the size of the new row
+     */
+    void hold(long totalBytes, int bytes) {
+        keys.rows().requireWritable(totalBytes);
+        keys.hold(bytes);
+    }
+
+    /** Whether optional work may read another row of any size, without reaching the operation's read limit. */
+    boolean mayReadMore() {
+        // After a clear, all rows are among the buffered writes, so reading them does not count against the limit.
+        return isCleared || keys.rows().hasReadLessThanHalf();
+    }
+
+    /**
+     * Deletes the rows from {@code from} to {@code to} (exclusive), of which there must be exactly {@code count}. The
+     * cost is bounded, because many rows are deleted with one range tombstone.
+     */
+    public void deleteRange(ByteString from, ByteString to, long count) {
+        var names = new ArrayList<ByteString>();
+        if (count > 0 && count <= FEW_ROWS) {
+            visit(from, to, false, (name, value) -> names.add(name) && names.size() < count && !keys.shouldYield());
+        }
+        if (names.size() == count) {
+            names.forEach(this::remove);
+        } else {
+            writes.deleteRange(rowKey(from), rowKey(to));
+            if (packed != null) {
+                packed = packed.without(packedName(from), packedName(to));
+            }
+            size -= count;
+            isChanged = true;
+        }
+    }
+
+    /** Deletes all rows, at a cost that does not depend on their number. */
+    public void clear() {
+        writes.deleteRange(prefix, afterPrefix(prefix));
+        packed = keys.mayPack() && PackedRows.supports(type) ? PackedRows.EMPTY : null;
+        size = 0;
+        isCleared = true;
+        isChanged = true;
+    }
+
+    /**
+     * Logs the writes, if there are any, and deletes the key if no rows remain. Call it once, after the last write.
+     *
+     * @param event the name of the Redis keyspace event, such as {@code lpush}
+     */
+    public void save(String event) {
+        if (!isChanged) {
+            if (isReplacement) {
+                keys.delete(key);
+            }
+            return;
+        }
+        var change = Change.newBuilder().setKey(key).setType(type).setEvent(event);
+        if (size == 0) {
+            boolean areAllListed = writes.deletedRanges().isEmpty();
+            keys.deleteCollection(
+                    change,
+                    areAllListed
+                            ? writes.rows().keySet().stream()
+                                    .map(this::storedName)
+                                    .toList()
+                            : null);
+            return;
+        }
+        if (isCleared) {
+            keys.delete(key, KeySpace.SILENT);
+        } else {
+            writes.deletedRanges()
+                    .forEach((from, to) -> change.addDeletedRanges(
+                            FieldRange.newBuilder().setFrom(storedName(from)).setTo(storedName(to))));
+        }
+        writes.rows().forEach((rowKey, row) -> {
+            var field = HashField.newBuilder().setName(storedName(rowKey));
+            change.addFields(row == RowBatch.TOMBSTONE ? field : field.setValue(valueIn(row)));
+        });
+        if (packed != null && !mayStayPacked()) {
+            unpack();
+        }
+        if (packed != null) {
+            change.setPackedRows(packed.encode());
+        } else if (unpacked != null) {
+            addUnpackedFields(change);
+        }
+        keys.putCollection(
+                change.setFieldCount(size).setValue(generation.concat(metadata)).setExpiresAtMillis(expiresAtMillis));
+    }
+
+    // ---- unpacking ----------------------------------------------------------------------------------------------
+
+    /**
+     * Whether the collection may stay packed without driving a request into its size limit. There are two reasons to
+     * unpack it early. Each separate row repeats the key, so a collection with a long key must be unpacked while its
+     * rows still fit into one request. And a transaction or script that writes one collection thousands of times must
+     * not log the whole collection each time.
+     */
+    private boolean mayStayPacked() {
+        int maxBytes = keys.rows().maxBytes();
+        return size * (prefix.length + MeteredRows.ROW_OVERHEAD) <= maxBytes / 4
+                && !(isRewritten && keys.rows().operationLogBytes() > maxBytes / 8);
+    }
+
+    private void unpack() {
+        // After a clear, all rows are among the buffered writes.
+        if (!isCleared) {
+            unpacked = new RowBatch();
+            unpacked.deleteRange(prefix, afterPrefix(prefix));
+            packed.forEach((name, value) -> unpacked.put(RowLayout.field(key, name), rowWith(value)));
+            rows = writes.over(unpacked.over(keys.rows()));
+        }
+        packed = null;
+    }
+
+    /** Adds the unpacked rows that the command has neither overwritten nor deleted. */
+    private void addUnpackedFields(Change.Builder change) {
+        unpacked.rows().forEach((rowKey, row) -> {
+            if (!writes.rows().containsKey(rowKey) && rows.get(rowKey) != null) {
+                change.addUnpackedFields(
+                        HashField.newBuilder().setName(storedName(rowKey)).setValue(valueIn(row)));
+            }
+        });
+    }
+
+    // ---- row keys -----------------------------------------------------------------------------------------------
+
+    private byte[] rowKey(ByteString name) {
+        byte[] rowKey = Arrays.copyOf(prefix, prefix.length + name.size());
+        name.copyTo(rowKey, prefix.length);
+        return rowKey;
+    }
+
+    /** The name of a row with the generation in front, which is the form that {@link PackedRows} uses. */
+    private byte[] packedName(ByteString name) {
+        byte[] stored = Arrays.copyOfRange(prefix, prefix.length - generation.size(), prefix.length + name.size());
+        name.copyTo(stored, generation.size());
+        return stored;
+    }
+
+    /** The smallest key that sorts after all keys that begin with {@code prefix}. */
+    static byte[] afterPrefix(byte[] prefix) {
+        int length = prefix.length;
+        while (prefix[length - 1] == (byte) 0xff) {
+            length--;
+        }
+        byte[] end = Arrays.copyOf(prefix, length);
+        end[length - 1]++;
+        return end;
+    }
+
+    private ByteString storedName(byte[] rowKey) {
+        return suffix(rowKey, prefix.length - generation.size());
+    }
+
+    /** A copy, because a view would keep the collection's key in memory once for each name. */
+    private static ByteString suffix(byte[] rowKey, int from) {
+        return ByteString.copyFrom(rowKey, from, rowKey.length - from);
+    }
+
+    private static byte[] rowWith(ByteString value) {
+        return StoredField.newBuilder().setValue(value).build().toByteArray();
+    }
+
+    private ByteString valueIn(byte[] row) {
+        return row.length == 0
+                ? ByteString.EMPTY
+                : rows.parse(StoredField.parser(), row).getValue();
+    }
+}

@@ -1,0 +1,156 @@
+package io.aitta.kv.types;
+
+import com.google.common.collect.Comparators;
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiPredicate;
+import java.util.function.ToDoubleBiFunction;
+
+/**
+ * A few ranges of row names (<em>extents</em>) that together contain all rows of an index: a sorted set's index by
+ * score, or a hash's index by expiry time. An LSM tree steps over tombstones one by one until they are compacted, and a
+ * queue leaves a trail of them: before its head, and with priorities or a stuck job also between its members. Iteration
+ * seeks from extent to extent, and so never enters these trails.
+ */
+final class Extents {
+    private static final int MAX_EXTENTS = 4;
+
+    /**
+     * The bounds of an extent are row names truncated to this length, because each change of the collection logs all
+     * bounds.
+     */
+    private static final int BOUND_BYTES = 40;
+
+    /** Both bounds are inclusive. */
+    private record Extent(ByteString low, ByteString high) {
+        ByteString end() {
+            return high.size() < BOUND_BYTES
+                    ? Elements.after(high)
+                    : ByteString.copyFrom(Elements.afterPrefix(high.toByteArray()));
+        }
+    }
+
+    private final Elements rows;
+    private final ToDoubleBiFunction<ByteString, ByteString> distance;
+
+    /** Disjoint and in order. */
+    private final List<Extent> extents = new ArrayList<>();
+
+    private final Set<ByteString> removed = new HashSet<>();
+
+    /**
+     * @param encoded the result of an earlier {@link #shrink}; empty for a new index
+     * @param distance measures the gap between a lower and a higher bound. When there are too many extents, the two
+     *     with the narrowest gap are merged
+     */
+    Extents(Elements rows, ByteString encoded, ToDoubleBiFunction<ByteString, ByteString> distance) {
+        this.rows = rows;
+        this.distance = distance;
+        for (var stored = encoded.asReadOnlyByteBuffer(); stored.hasRemaining(); ) {
+            extents.add(
+                    new Extent(ByteString.copyFrom(stored, stored.get()), ByteString.copyFrom(stored, stored.get())));
+        }
+    }
+
+    /** As {@link Elements#visit}. */
+    void visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
+        for (var extent : reverse ? Lists.reverse(extents) : extents) {
+            var start = Comparators.max(from, extent.low(), Elements.ORDER);
+            if (rows.visit(start, Comparators.min(to, extent.end(), Elements.ORDER), reverse, visitor)) {
+                return;
+            }
+        }
+    }
+
+    void insert(ByteString name) {
+        rows.insert(name, ByteString.EMPTY);
+        var bound = bound(name);
+        int at = 0;
+        while (at < extents.size() && Elements.ORDER.compare(extents.get(at).high(), bound) < 0) {
+            at++;
+        }
+        if (at == extents.size()
+                || Elements.ORDER.compare(bound, extents.get(at).low()) < 0) {
+            extents.add(at, new Extent(bound, bound));
+        }
+        if (extents.size() > MAX_EXTENTS) {
+            closeNarrowestGap();
+        }
+    }
+
+    private void closeNarrowestGap() {
+        int narrowest = 0;
+        for (int i = 1; i < extents.size() - 1; i++) {
+            narrowest = gapAfter(i) <= gapAfter(narrowest) ? i : narrowest;
+        }
+        var next = extents.remove(narrowest + 1);
+        extents.set(narrowest, new Extent(extents.get(narrowest).low(), next.high()));
+    }
+
+    private double gapAfter(int index) {
+        return distance.applyAsDouble(
+                extents.get(index).high(), extents.get(index + 1).low());
+    }
+
+    void remove(ByteString name) {
+        rows.remove(name);
+        removed.add(bound(name));
+    }
+
+    void removeConsecutive(List<ByteString> names) {
+        rows.deleteRange(names.get(0), Elements.after(names.get(names.size() - 1)), names.size());
+        names.forEach(name -> removed.add(bound(name)));
+    }
+
+    /**
+     * Shrinks the extents whose first or last row was removed, and returns the encoding of all extents for the
+     * collection's metadata.
+     */
+    ByteString shrink() {
+        var before = List.copyOf(extents);
+        extents.clear();
+        for (var extent : before) {
+            edge(extent, false)
+                    .ifPresent(low ->
+                            extents.add(new Extent(low, edge(extent, true).orElse(low))));
+        }
+        var stored = ByteBuffer.allocate(2 * extents.size() * (1 + BOUND_BYTES));
+        for (var extent : extents) {
+            for (var bound : List.of(extent.low(), extent.high())) {
+                bound.copyTo(stored.put((byte) bound.size()));
+            }
+        }
+        return ByteString.copyFrom(stored.flip());
+    }
+
+    /**
+     * The first name of the index, truncated to {@link #BOUND_BYTES}. Valid only after {@link #shrink}, and the index
+     * must not be empty.
+     */
+    ByteString lowest() {
+        return extents.get(0).low();
+    }
+
+    /** As {@link #lowest}, for the last name. */
+    ByteString highest() {
+        return extents.get(extents.size() - 1).high();
+    }
+
+    /** The low or high bound of an extent after this command's removals; empty if the extent has no rows left. */
+    private Optional<ByteString> edge(Extent extent, boolean isHigh) {
+        var bound = isHigh ? extent.high() : extent.low();
+        return removed.contains(bound)
+                ? rows.firstName(extent.low(), extent.end(), isHigh).map(Extents::bound)
+                : Optional.of(bound);
+    }
+
+    private static ByteString bound(ByteString name) {
+        return name.substring(0, Math.min(name.size(), BOUND_BYTES));
+    }
+}

@@ -1,0 +1,316 @@
+package io.aitta.kv.types;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import io.aitta.kv.stream.StreamEdits;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.FieldRange;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.ValueType;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * Translates the effects in the binlog into Redis commands, which repeat the effects on a Redis server that is in the
+ * preceding state. The cost of the commands depends on the size of the change, not on the size of the collection. The
+ * commands are not idempotent.
+ *
+ * <p>Redis removes expired keys and fields by its own clock, perhaps before a change that extends their time to live
+ * has arrived. The commands are chosen so that their replies show this: EXISTS replies 0, or HPEXPIREAT and HPERSIST
+ * -2. No other change depends on such a key, because only {@code EXPIRY_CHANGED} changes the expiry time of a
+ * collection that exists.
+ */
+public final class RedisEdits {
+    /**
+     * Commands are split at this many elements, because they are run by a Lua script, and Lua passes at most 8,000
+     * arguments.
+     */
+    private static final int ELEMENTS_PER_COMMAND = 1_000;
+
+    private final ByteString key;
+    private final List<Element> commands = new ArrayList<>();
+
+    private RedisEdits(ByteString key) {
+        this.key = key;
+    }
+
+    /**
+     * Returns one edit for each change.
+     *
+     * @param changes of whole operations, in order, as {@code ReadPartition} sends them for {@code with_commands}. None
+     *     may be the deletion of a range
+     */
+    public static List<RedisEdit> of(List<Event> changes) {
+        var edits = new ArrayList<RedisEdit>(changes.size());
+        var metadata = ByteString.EMPTY;
+        // Iterate backwards: when an operation makes consecutive changes to one collection, only the last change has
+        // the metadata.
+        for (Event change : Lists.reverse(changes)) {
+            metadata = change.getValue().isEmpty() ? metadata : change.getValue();
+            var edit = new RedisEdits(change.getKey());
+            boolean isTranslated = edit.translate(change, metadata);
+            edits.add(new RedisEdit(
+                    change.getKey(),
+                    expiresAtMillis(change),
+                    isTranslated ? Optional.of(edit.commands) : Optional.empty()));
+        }
+        Collections.reverse(edits);
+        return edits;
+    }
+
+    /** The expiry time of the key after an event, in Unix milliseconds; 0 for never. */
+    public static long expiresAtMillis(Event event) {
+        return event.getExpiresAtMillis() == Long.MAX_VALUE ? 0 : event.getExpiresAtMillis();
+    }
+
+    /**
+     * The commands that copy one page of a value's elements to Redis. The key must hold the earlier pages, or be
+     * missing if this is the first page.
+     *
+     * @param elements for a stream, see {@link StreamEdits#load}
+     */
+    public static List<Element> load(ByteString key, ValueType type, List<Element> elements) {
+        var edit = new RedisEdits(key);
+        switch (type) {
+            case VALUE_TYPE_STRING -> edit.addEach("SET", elements);
+            case VALUE_TYPE_LIST -> edit.addEach("RPUSH", elements);
+            case VALUE_TYPE_SET -> edit.addEach("SADD", elements);
+            case VALUE_TYPE_SORTED_SET ->
+                edit.addEach("ZADD", Lists.transform(elements, member -> Element.of(member.get(1), member.get(0))));
+            case VALUE_TYPE_HASH -> {
+                edit.addEach("HSET", Lists.transform(elements, field -> Element.of(field.get(0), field.get(1))));
+                elements.stream()
+                        .filter(field -> field.expiresAtMillis() != 0)
+                        .forEach(field -> edit.expireField(field.get(0), field.expiresAtMillis()));
+            }
+            case VALUE_TYPE_ARRAY -> {
+                edit.addEach(
+                        "ARMSET", elements.stream().filter(ArrayValue::isValue).toList());
+                elements.stream()
+                        .filter(element -> !ArrayValue.isValue(element))
+                        .forEach(next -> edit.commands.add(Element.of("ARSEEK", key, next.get(1))));
+            }
+            case VALUE_TYPE_STREAM -> edit.commands.addAll(StreamEdits.load(key, elements));
+            case VALUE_TYPE_UNSPECIFIED, UNRECOGNIZED -> throw unknown("type");
+        }
+        return edit.commands;
+    }
+
+    /**
+     * Adds the commands for one change. Returns false if no commands can repeat the change, so that the whole key must
+     * be copied again.
+     *
+     * @param laterMetadata the metadata in this change or, if it has none, in the next change that has metadata
+     */
+    private boolean translate(Event change, ByteString laterMetadata) {
+        switch (change.getKind()) {
+            case KIND_SET -> commands.add(Element.of("SET", key, change.getValue()));
+            case KIND_DELETE, KIND_EXPIRED -> commands.add(Element.of("UNLINK", key));
+            case KIND_EXPIRY_CHANGED -> {
+                commands.add(Element.of("EXISTS", key));
+                commands.add(Element.of("PERSIST", key));
+            }
+            case KIND_FIELDS_CHANGED -> {
+                return translateRows(change, laterMetadata);
+            }
+            case KIND_RANGE_DELETED, KIND_PATCHED, KIND_UNSPECIFIED, UNRECOGNIZED -> throw unknown("kind of change");
+        }
+        return true;
+    }
+
+    private boolean translateRows(Event change, ByteString laterMetadata) {
+        var type = change.getType();
+        switch (type) {
+            // The chunk with the last byte of a string always exists, so SETRANGE also produces the right length.
+            case VALUE_TYPE_STRING ->
+                change.getFieldsList()
+                        .forEach(chunk -> commands.add(
+                                Element.of("SETRANGE", key, Chunks.offsetOf(chunk.getName()), chunk.getValue())));
+            case VALUE_TYPE_HASH -> changeHash(change);
+            case VALUE_TYPE_SET -> changeElements(change, "SREM");
+            // Deleted ranges can be ignored: they cover only rows of the index by score.
+            case VALUE_TYPE_SORTED_SET -> changeElements(change, "ZREM");
+            case VALUE_TYPE_ARRAY -> changeArray(change);
+            case VALUE_TYPE_LIST -> {
+                return changeList(withoutGeneration(change));
+            }
+            case VALUE_TYPE_STREAM -> {
+                return StreamEdits.translate(
+                        withoutGeneration(change), ElementCodec.withoutGeneration(type, laterMetadata), commands);
+            }
+            case VALUE_TYPE_UNSPECIFIED, UNRECOGNIZED -> throw unknown("type");
+        }
+        return true;
+    }
+
+    /**
+     * Adds the commands for written elements, and then the command {@code removal} for removed elements. In the
+     * opposite order the collection could be empty for a moment, and Redis would delete the key.
+     */
+    private void changeElements(Event change, String removal) {
+        var elements = elementsOf(change);
+        var written = elements.stream()
+                .filter(HashField::hasValue)
+                .map(element -> change.getType() == ValueType.VALUE_TYPE_SET
+                        ? Element.of(element.getName())
+                        : Element.of(element.getName(), element.getValue()))
+                .toList();
+        commands.addAll(load(key, change.getType(), written));
+        addEach(
+                removal,
+                elements.stream()
+                        .filter(element -> !element.hasValue())
+                        .map(element -> Element.of(element.getName()))
+                        .toList());
+    }
+
+    private static List<HashField> elementsOf(Event change) {
+        return ElementCodec.changedElements(Change.newBuilder()
+                .setType(change.getType())
+                .setEvent(change.getCommand())
+                .addAllFields(change.getFieldsList())
+                .build());
+    }
+
+    /**
+     * In Redis, HSET and HDEL clear the expiry time of a field. A change that writes a field's value repeats the expiry
+     * time that the field keeps, so the time is set again after HSET.
+     */
+    private void changeHash(Event change) {
+        changeElements(change, "HDEL");
+        var withoutTime = elementsOf(change).stream().map(HashField::getName).collect(Collectors.toSet());
+        for (var row : change.getFieldsList()) {
+            HashValue.fieldOfTimeRow(row.getName()).ifPresent(field -> {
+                if (row.hasValue()) {
+                    expireField(field, HashValue.number(row.getValue(), 0));
+                } else if (!withoutTime.contains(field)) {
+                    commands.add(Element.of("HPERSIST", key, "FIELDS", 1, field));
+                }
+            });
+        }
+    }
+
+    private void expireField(ByteString field, long millis) {
+        commands.add(Element.of("HPEXPIREAT", key, millis, "FIELDS", 1, field));
+    }
+
+    private void changeArray(Event change) {
+        var bare = withoutGeneration(change);
+        for (var range : bare.getDeletedRangesList()) {
+            long last = Elements.numberAt(range.getTo(), 0, Long.BYTES) - 1;
+            commands.add(
+                    Element.of("ARDELRANGE", key, ArrayValue.indexText(range.getFrom()), Long.toUnsignedString(last)));
+        }
+        changeElements(change, "ARDEL");
+        if (!change.getValue().isEmpty()) {
+            var next = ArrayValue.decodeMetadata(bare.getValue()).map(element -> element.text(1));
+            commands.add(Element.of("ARSEEK", key, next.orElse("0")));
+        }
+    }
+
+    // ---- lists: see ListValue for their rows and metadata -------------------------------------------------------
+
+    /**
+     * Translates a change of a list, or returns false if it cannot. LINSERT and LREM, for example, are not translated,
+     * because their rows do not reveal the index of the affected items.
+     */
+    private boolean changeList(Event change) {
+        var rows = change.getFieldsList();
+        var items = Lists.transform(rows, row -> Element.of(row.getValue()));
+        switch (change.getCommand()) {
+            case "lpush" -> addEach("LPUSH", Lists.reverse(items));
+            case "rpush", "sortstore", "restore", "rename_to", "copy_to" -> addEach("RPUSH", items);
+            case "lpop", "rpop", "ltrim" -> {
+                return trimList(change);
+            }
+            case "lset" -> {
+                if (!isDense(change)) {
+                    return false;
+                }
+                long index = ListValue.position(rows.get(0).getName()) - ListValue.position(change.getValue());
+                commands.add(Element.of("LSET", key, index, rows.get(0).getValue()));
+            }
+            default -> {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Whether the positions of the items are known to be consecutive. */
+    private static boolean isDense(Event change) {
+        return change.getValue().size() == Long.BYTES;
+    }
+
+    private boolean trimList(Event change) {
+        long[] removed = new long[ListValue.End.values().length];
+        for (var range : change.getDeletedRangesList()) {
+            if (!isDense(change)) {
+                return false;
+            }
+            // A range at the right end begins just after the last item that stays.
+            long first = ListValue.position(range.getFrom()) + (range.getFrom().size() > Long.BYTES ? 1 : 0);
+            removed[endOf(change, first).orElseThrow().ordinal()] += ListValue.position(range.getTo()) - first;
+        }
+        for (var row : change.getFieldsList()) {
+            var end = endOf(change, ListValue.position(row.getName()));
+            if (end.isEmpty()) {
+                return false;
+            }
+            removed[end.get().ordinal()]++;
+        }
+        commands.add(Element.of(
+                "LTRIM", key, removed[ListValue.End.LEFT.ordinal()], -1 - removed[ListValue.End.RIGHT.ordinal()]));
+        return true;
+    }
+
+    /** The end at which the item with this position was removed; empty if the change does not show it. */
+    private static Optional<ListValue.End> endOf(Event change, long position) {
+        var metadata = change.getValue();
+        if (!change.getCommand().equals("ltrim")) {
+            return Optional.of(change.getCommand().equals("lpop") ? ListValue.End.LEFT : ListValue.End.RIGHT);
+        } else if (metadata.isEmpty()) {
+            return Optional.empty();
+        } else if (position < ListValue.position(metadata)) {
+            return Optional.of(ListValue.End.LEFT);
+        }
+        boolean isAfterAll = isDense(change) || position >= ListValue.position(metadata.substring(Long.BYTES));
+        return isAfterAll ? Optional.of(ListValue.End.RIGHT) : Optional.empty();
+    }
+
+    // ---- all types ----------------------------------------------------------------------------------------------
+
+    private static Event withoutGeneration(Event change) {
+        int bytes = Elements.generationBytes(change.getType());
+        var bare = change.toBuilder().clearFields().clearDeletedRanges();
+        if (!change.getValue().isEmpty()) {
+            bare.setValue(change.getValue().substring(bytes));
+        }
+        change.getFieldsList()
+                .forEach(row ->
+                        bare.addFields(row.toBuilder().setName(row.getName().substring(bytes))));
+        change.getDeletedRangesList()
+                .forEach(range -> bare.addDeletedRanges(FieldRange.newBuilder()
+                        .setFrom(range.getFrom().substring(bytes))
+                        .setTo(range.getTo().substring(bytes))));
+        return bare.build();
+    }
+
+    /** Adds commands that have the key and the items of all elements as arguments; none if there are no elements. */
+    private void addEach(String name, List<Element> elements) {
+        for (var part : Lists.partition(elements, ELEMENTS_PER_COMMAND)) {
+            commands.add(Element.of(name, key)
+                    .and(part.stream()
+                            .flatMap(element -> element.items().stream())
+                            .toList()));
+        }
+    }
+
+    private static IllegalArgumentException unknown(String what) {
+        return new IllegalArgumentException("the table has a " + what + " that this release cannot export");
+    }
+}

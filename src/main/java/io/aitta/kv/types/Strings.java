@@ -1,0 +1,80 @@
+package io.aitta.kv.types;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ValueType;
+import java.util.Optional;
+import java.util.OptionalLong;
+
+/**
+ * The string type, for gRPC and Redis alike. Methods throw {@link Rejected} before they write, for example if the key
+ * holds a collection. A time to live applies only to a new key; an existing one keeps its expiry time.
+ */
+public final class Strings {
+    private Strings() {}
+
+    /** The value of a key; empty if the key is missing. */
+    public static Optional<ByteString> get(KeySpace keys, ByteString key) throws Rejected {
+        return keys.get(key, ValueType.VALUE_TYPE_STRING).map(row -> bytes(keys, key, row));
+    }
+
+    /** Like {@link #get}, but empty for a collection too. */
+    public static Optional<ByteString> getIfString(KeySpace keys, ByteString key) {
+        return keys.get(key)
+                .filter(row -> ValueTypes.of(row) == ValueType.VALUE_TYPE_STRING)
+                .map(row -> bytes(keys, key, row));
+    }
+
+    private static ByteString bytes(KeySpace keys, ByteString key, StoredValue row) {
+        return whole(keys, key, row).getValue();
+    }
+
+    /** See {@link Chunks#whole}. */
+    public static StoredValue whole(KeySpace keys, ByteString key, StoredValue row) {
+        if (Chunks.isChunked(row)) {
+            keys.hold(Chunks.length(row));
+        }
+        return Chunks.whole(keys.rows(), key, row);
+    }
+
+    /** Whether a key exists and has this value. */
+    public static boolean isEqual(KeySpace keys, ByteString key, ByteString expected) throws Rejected {
+        return keys.get(key, ValueType.VALUE_TYPE_STRING)
+                .filter(row -> Chunks.length(row) == expected.size())
+                .filter(row -> bytes(keys, key, row).equals(expected))
+                .isPresent();
+    }
+
+    /**
+     * Writes bytes into a value, and returns its new length.
+     *
+     * @param offset where the bytes go; a gap before them is filled with zero bytes. Empty: at the end
+     * @param maxBytes the maximum size of the resulting value
+     */
+    public static int write(
+            KeySpace keys, ByteString key, OptionalLong offset, ByteString bytes, long maxBytes, long timeToLiveMillis)
+            throws Rejected {
+        var string = StringValue.open(keys, key, timeToLiveMillis);
+        long begin = offset.orElse(string.length());
+        long end = begin + bytes.size();
+        if (Long.compareUnsigned(begin, maxBytes) > 0 || Long.compareUnsigned(end, maxBytes) > 0) {
+            throw new Rejected(
+                    ErrorReason.VALUE_TOO_LARGE,
+                    "the value has " + string.length() + " bytes and would have " + Long.toUnsignedString(end)
+                            + "; a value has at most " + Long.toUnsignedString(maxBytes));
+        }
+        string.write((int) begin, bytes);
+        string.save(offset.isEmpty() ? "append" : "setrange");
+        return string.length();
+    }
+
+    /** Adds to an integer, and returns the sum. A missing key counts as 0. */
+    public static long increment(KeySpace keys, ByteString key, long amount, long timeToLiveMillis) throws Rejected {
+        long sum = Decimal.add(get(keys, key), amount);
+        keys.put(key, ByteString.copyFromUtf8(Long.toString(sum)), keys.keptExpiry(key, timeToLiveMillis), "incrby");
+        return sum;
+    }
+}

@@ -1,0 +1,47 @@
+package io.aitta.kv.types;
+
+import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ValueType;
+import java.util.OptionalLong;
+
+/**
+ * The value of a key, or the header of its collection, whose rows are read separately.
+ *
+ * @param bytes the string, from empty up to the table's size limit, or a collection's metadata; must not be modified
+ * @param version the revision of the partition in which the key was last written, above 0
+ * @param expiresAtMillis wall-clock time from which the key counts as missing; 0 means never
+ * @param fields number of rows of the collection; 0 for a string. Only {@code ReplicaStore.View.everything} returns
+ *     the header of a chunked string instead of its bytes
+ */
+public record Value(byte[] bytes, long version, long expiresAtMillis, long fields, ValueType type) {
+    public Value(byte[] bytes, long version, long expiresAtMillis) {
+        this(bytes, version, expiresAtMillis, 0, ValueType.VALUE_TYPE_STRING);
+    }
+
+    public static Value of(StoredValue stored) {
+        return new Value(
+                stored.getValue().toByteArray(),
+                stored.getVersion(),
+                stored.getExpiresAtMillis(),
+                stored.getFields(),
+                ValueTypes.of(stored));
+    }
+
+    /**
+     * The remaining time to live that a client gets for a value.
+     *
+     * @param expiresAtMillis 0 or {@link Long#MAX_VALUE}: never
+     * @return at least 1, even if the value has expired since, because it existed when it was read; empty if the value
+     *     never expires
+     */
+    public static OptionalLong remainingMillis(long expiresAtMillis, long nowMillis) {
+        if (expiresAtMillis == 0 || expiresAtMillis == Long.MAX_VALUE) {
+            return OptionalLong.empty();
+        }
+        return OptionalLong.of(Math.max(1, expiresAtMillis - nowMillis));
+    }
+
+    public boolean isCollection() {
+        return type != ValueType.VALUE_TYPE_STRING;
+    }
+}

@@ -1,0 +1,209 @@
+package io.aitta.partition.replica.binlog;
+
+import io.aitta.common.Feature;
+import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.LocalReplica;
+import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.proto.record.v1.RetentionReport;
+import io.aitta.raft.Input;
+import io.aitta.raft.LogIndex;
+import io.aitta.storage.journal.History;
+import io.aitta.storage.rocksdb.StoreException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides at each checkpoint how much of its binlog each replica of the node retains ({@link RetentionPlan}), and how
+ * far a peer must lag for a snapshot to be cheaper than the binlog. Secondaries retain as much as primaries, because
+ * they may take over. The known readers are the other members of a group, and the next incremental backup. Used only by
+ * the {@link Checkpointer}.
+ */
+public class BinlogRetention {
+    /**
+     * A replica that lags by at most this many bytes always catches up from the binlog, if the entries are retained.
+     */
+    private static final long SMALL_LAG_BYTES = 64 << 20;
+
+    /**
+     * A snapshot transfer includes this many bytes of the newest entries, so that watches can resume on the receiver.
+     */
+    private static final long SNAPSHOT_HISTORY_BYTES = 16 << 20;
+
+    /**
+     * The bytes that the binlog of {@code _meta}, the topology's table, retains. That binlog is in a SQL database, and
+     * does not count toward the node's budget.
+     */
+    private static final long META_BYTES = 16 << 20;
+
+    /**
+     * The maximum budget while the cluster can still be rolled back to release 0.1.0, which needs heap for each
+     * retained entry.
+     */
+    private static final long ROLLBACK_BYTES = 256 << 20;
+
+    private static final Logger LOG = LoggerFactory.getLogger(BinlogRetention.class);
+
+    /**
+     * A replica or backup that will read the entries after index {@code neededAfter}.
+     *
+     * @param name describes the reader in logs and reports
+     */
+    private record Reader(String name, long neededAfter) {}
+
+    /** @param readers the readers whose next entry is still retained */
+    private record Binlog(
+            LocalReplica replica, Input.StoreFlushed flushed, List<Reader> readers, RetentionPlan.Log log) {}
+
+    private final LocalReplicas replicas;
+    private final LongSupplier budgetBytes;
+    private final Duration keepAge;
+
+    /** @param budgetBytes the disk space that the binlogs of all tables may take now; must not block */
+    public BinlogRetention(LocalReplicas replicas, LongSupplier budgetBytes, Duration keepAge) {
+        this.replicas = replicas;
+        this.budgetBytes = budgetBytes;
+        this.keepAge = keepAge;
+    }
+
+    private long budgetBytes() {
+        // Version 0 means that the node has no topology yet, which is no reason to remove anything.
+        int version = replicas.clusterVersion();
+        boolean mayRollBack = version > 0 && !Feature.LONG_BINLOGS.isEnabledAt(version);
+        return Math.min(budgetBytes.getAsLong(), mayRollBack ? ROLLBACK_BYTES : Long.MAX_VALUE);
+    }
+
+    /** Whether other data has taken so much of the disk since the last checkpoint that the binlogs must shrink at once. */
+    boolean mustShrink() {
+        var last = replicas.retention();
+        return budgetBytes() < Math.min(last.getBudgetBytes(), last.getRetainedBytes()) / 8 * 7;
+    }
+
+    /**
+     * Decides how much each binlog retains after a flush of the store. Returns the given inputs with {@code trimTo} and
+     * {@code snapshotTo} filled in, and publishes {@link LocalReplicas#retention}. May block on the store.
+     */
+    Map<LocalReplica, Input.StoreFlushed> plan(Map<LocalReplica, Input.StoreFlushed> flushed) {
+        long budget = budgetBytes();
+        long now = replicas.clock().millis();
+        var tables = new ArrayList<Binlog>();
+        var inputs = new LinkedHashMap<LocalReplica, Input.StoreFlushed>();
+        flushed.forEach((replica, input) -> {
+            var binlog = binlogOf(replica, input);
+            if (replica.id().equals(PartitionId.META)) {
+                RetentionPlan.trim(List.of(binlog.log()), META_BYTES, keepAge, now);
+                inputs.put(replica, inputOf(binlog));
+            } else {
+                tables.add(binlog);
+            }
+        });
+        RetentionPlan.trim(tables.stream().map(Binlog::log).toList(), budget, keepAge, now);
+        tables.forEach(binlog -> inputs.put(binlog.replica(), inputOf(binlog)));
+        replicas.setRetention(report(tables, budget));
+        return inputs;
+    }
+
+    private Binlog binlogOf(LocalReplica replica, Input.StoreFlushed flushed) {
+        var history = replica.history();
+        var readers = new ArrayList<Reader>();
+        replica.laggingPeers().forEach(
+                (node, index) -> readers.add(new Reader("the replica on node " + node, index.value())));
+        if (replicas.lastBackupMillis() > 0 && !replica.id().equals(PartitionId.META)) {
+            history.indexBeforeTime(replicas.lastBackupMillis())
+                    .ifPresent(index -> readers.add(new Reader("the next incremental backup", index)));
+        }
+        readers.removeIf(reader -> reader.neededAfter() < history.keptAfter());
+        long neededAfter = readers.stream().mapToLong(Reader::neededAfter).min().orElse(Long.MAX_VALUE);
+        var log = new RetentionPlan.Log(history.chunks(), flushed.index().value(), neededAfter);
+        return new Binlog(replica, flushed, readers, log);
+    }
+
+    private Input.StoreFlushed inputOf(Binlog binlog) {
+        var flushed = binlog.flushed();
+        return new Input.StoreFlushed(
+                flushed.index(),
+                flushed.term(),
+                new LogIndex(binlog.log().keptAfter()),
+                new LogIndex(snapshotTo(binlog.replica(), flushed.index().value())));
+    }
+
+    /**
+     * Computes {@link Input.StoreFlushed#snapshotTo}: a peer that lacks the entry at this index lags so far that a
+     * snapshot is cheaper than the binlog. 0 if a snapshot is never cheaper. The cost of a snapshot is its rows plus
+     * the entries that are sent with it ({@link #snapshotHistoryAfter}). The simulator overrides this method, to get
+     * many snapshots.
+     */
+    protected long snapshotTo(LocalReplica replica, long flushed) {
+        if (replica.history().indexBefore(flushed, SMALL_LAG_BYTES) == 0) {
+            return 0;
+        }
+        try {
+            return replica.history().indexBefore(
+                    flushed, SMALL_LAG_BYTES + 2 * replica.store().snapshotBytes());
+        } catch (StoreException failure) {
+            LOG.warn("The size of {} is not known, so its replicas catch up from the binlog", replica.id(), failure);
+            return 0;
+        }
+    }
+
+    /**
+     * The index after which the source's entries are sent along with a snapshot. Sending all retained entries could
+     * delay the new replica by hours. So only the newest entries are sent, for watches, and the entries since the last
+     * backup, unless these are larger than the snapshot itself.
+     *
+     * @param index the log index of the snapshot
+     * @param backupMillis when the last backup began, in Unix milliseconds; 0 if there is none
+     */
+    public static long snapshotHistoryAfter(History history, long index, long snapshotBytes, long backupMillis) {
+        long forWatches = history.indexBefore(index, SNAPSHOT_HISTORY_BYTES);
+        long forBackup =
+                backupMillis > 0 ? history.indexBeforeTime(backupMillis).orElse(index) : index;
+        boolean isAffordable = forBackup >= history.indexBefore(index, Math.max(SMALL_LAG_BYTES, snapshotBytes));
+        return isAffordable ? Math.min(forWatches, forBackup) : forWatches;
+    }
+
+    private RetentionReport report(List<Binlog> binlogs, long budget) {
+        var report = RetentionReport.newBuilder().setBudgetBytes(budget);
+        var lost = new ArrayList<String>();
+        long mostNeeded = 0;
+        for (var binlog : binlogs) {
+            var log = binlog.log();
+            report.setRetainedBytes(report.getRetainedBytes() + log.bytesAfter(0));
+            binlog.readers().stream()
+                    .filter(reader -> reader.neededAfter() < log.keptAfter())
+                    .forEach(reader -> lost.add(describe(reader, binlog)));
+            var slowest = binlog.readers().stream()
+                    .filter(reader -> reader.neededAfter() >= log.keptAfter())
+                    .min(Comparator.comparingLong(Reader::neededAfter));
+            long needed =
+                    slowest.map(reader -> log.bytesAfter(reader.neededAfter())).orElse(0L);
+            report.setNeededBytes(report.getNeededBytes() + needed);
+            if (needed > mostNeeded) {
+                mostNeeded = needed;
+                report.setSlowestReader(describe(slowest.get(), binlog));
+            }
+        }
+        if (!lost.isEmpty()) {
+            LOG.warn(
+                    "Entries were removed from the binlogs although {} readers needed them, such as {}. Such a replica gets a"
+                            + " snapshot, and such a backup reads the whole partition. The binlogs may take {} MiB"
+                            + " (aitta.replication.retention-size and keep-age)",
+                    lost.size(),
+                    lost.get(0),
+                    budget >> 20);
+        }
+        return report.setLostReaders(replicas.retention().getLostReaders() + lost.size())
+                .build();
+    }
+
+    private static String describe(Reader reader, Binlog binlog) {
+        var id = binlog.replica().id();
+        return reader.name() + " (partition " + id.table() + "/" + id.partition() + ")";
+    }
+}

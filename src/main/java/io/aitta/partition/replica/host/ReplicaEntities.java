@@ -1,0 +1,110 @@
+package io.aitta.partition.replica.host;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.requests.RequestTransport;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.Props;
+import org.apache.pekko.cluster.sharding.typed.ClusterShardingSettings;
+import org.apache.pekko.cluster.sharding.typed.ShardingEnvelope;
+import org.apache.pekko.cluster.sharding.typed.ShardingMessageExtractor;
+import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
+import org.apache.pekko.cluster.sharding.typed.javadsl.Entity;
+import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
+
+/**
+ * Replicas as entities of Cluster Sharding. There is one shard for each node, named by the node's id and allocated to
+ * that node alone ({@link OwnNodeAllocation}); an entity is named {@code NODE|PARTITION}. Thread-safe.
+ */
+public final class ReplicaEntities {
+    private static final EntityTypeKey<Replica.Command> TYPE = EntityTypeKey.create(Replica.Command.class, "replica");
+    private static final char SEPARATOR = '|';
+
+    private final ActorSystem<?> system;
+    private final NodeId self;
+
+    /** The messages that have arrived before the region was started, in order. Guarded by this. */
+    private final List<ShardingEnvelope<Replica.Command>> early = new ArrayList<>();
+
+    /** This node's shard region; null until {@link #start} has been called. Guarded by this. */
+    private ActorRef<ShardingEnvelope<Replica.Command>> region;
+
+    public ReplicaEntities(ActorSystem<?> system, NodeId self) {
+        this.system = system;
+        this.self = self;
+    }
+
+    /**
+     * Sends a message to a replica entity of this node. The message is buffered until the shard region has started.
+     * Requests from other nodes also arrive here, through {@link RequestTransport}. So no node has to ask the shard
+     * coordinator, whose node may be down, for the location of another node's shard.
+     */
+    public synchronized void tell(PartitionId partition, Replica.Command message) {
+        var envelope = new ShardingEnvelope<>(entityId(partition, self), message);
+        if (region == null) {
+            early.add(envelope);
+        } else {
+            region.tell(envelope);
+        }
+    }
+
+    /** Starts hosting this node's replicas. Must be called once. */
+    void start(ReplicaContext replicaContext) {
+        var sharding = ClusterSharding.get(system);
+        started(sharding.init(Entity.of(TYPE, entity -> {
+                    int separator = entity.getEntityId().indexOf(SEPARATOR);
+                    var node = new NodeId(entity.getEntityId().substring(0, separator));
+                    if (!node.equals(replicaContext.self())) {
+                        throw new IllegalStateException(
+                                "replica " + entity.getEntityId() + " was sent to node " + replicaContext.self());
+                    }
+                    var partition = PartitionId.parse(entity.getEntityId().substring(separator + 1));
+                    Consumer<ActorRef<Replica.Command>> passivate =
+                            actor -> entity.getShard().tell(new ClusterSharding.Passivate<>(actor));
+                    // The request may have arrived before the topology, after the replica was removed, or at a
+                    // different node with the same id.
+                    return AbsentReplica.mayBegin(partition, replicaContext)
+                            ? Replica.create(partition, replicaContext, passivate)
+                            : AbsentReplica.create(partition, replicaContext, passivate);
+                })
+                .withMessageExtractor(new Extractor())
+                .withAllocationStrategy(new OwnNodeAllocation(system, replicaContext.health()))
+                .withSettings(ClusterShardingSettings.create(system))
+                .withStopMessage(Replica.Signal.STOP)
+                .withEntityProps(Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER))));
+    }
+
+    private synchronized void started(ActorRef<ShardingEnvelope<Replica.Command>> ref) {
+        region = ref;
+        early.forEach(ref::tell);
+        early.clear();
+    }
+
+    private static String entityId(PartitionId partition, NodeId node) {
+        return node.value() + SEPARATOR + partition;
+    }
+
+    private static final class Extractor
+            extends ShardingMessageExtractor<ShardingEnvelope<Replica.Command>, Replica.Command> {
+        @Override
+        public String entityId(ShardingEnvelope<Replica.Command> envelope) {
+            return envelope.entityId();
+        }
+
+        @Override
+        public String shardId(String entityId) {
+            return entityId.substring(0, entityId.indexOf(SEPARATOR));
+        }
+
+        @Override
+        public Replica.Command unwrapMessage(ShardingEnvelope<Replica.Command> envelope) {
+            return envelope.message();
+        }
+    }
+}

@@ -1,0 +1,319 @@
+package io.aitta.partition.replica.host;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.LocalReplica;
+import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.ReplicaLog;
+import io.aitta.partition.replica.requests.Placements;
+import io.aitta.storage.journal.Binlogs;
+import io.aitta.storage.rocksdb.Store;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import org.apache.pekko.actor.CoordinatedShutdown;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.actor.typed.javadsl.Receive;
+import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+
+/**
+ * Starts and stops the replicas of this node as the topology demands. If a table was dropped or a replica was moved
+ * away, the replica is stopped and its data is removed from the store and the binlog.
+ *
+ * <p>Only {@value #MAX_STARTING} replicas start at a time, so that {@code _meta} and the replicas that are already
+ * running do not wait behind thousands of replays. {@code _meta} starts first. All nodes start the other replicas in
+ * the same order, so after a restart of the cluster, the first partitions have primaries while the last are being
+ * replayed. A request starts its replica out of turn.
+ *
+ * <p>A removal that has started is always completed. The store records it before the first row is removed, so that it
+ * continues after a crash. If the replica is assigned to this node again during the removal, it starts without data
+ * afterwards. If it is assigned again before the removal has started, it continues with its data. This is safe, because
+ * it has kept its votes and its log.
+ *
+ * <p>The topology on this node's disk ({@link Placements}) determines what to remove, because it knows every replica
+ * that this node has ever started. If that file was lost, data of earlier processes is kept until the topology has
+ * assigned the partition to this node again.
+ */
+public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
+    private static final Duration RETRY = Duration.ofSeconds(1);
+
+    /**
+     * The maximum number of replicas that start at a time: slightly more than the 50 recoveries that Pekko Persistence
+     * runs concurrently.
+     */
+    private static final int MAX_STARTING = 64;
+
+    private static final Duration START_INTERVAL = Duration.ofMillis(20);
+
+    public sealed interface Command {}
+
+    /** The list of replicas that this node should hold may have changed. */
+    public enum Review implements Command {
+        INSTANCE
+    }
+
+    /** Sent periodically while replicas wait to be started. */
+    private enum StartMore implements Command {
+        INSTANCE
+    }
+
+    private record Stopped(PartitionId id) implements Command {}
+
+    private record Removed(PartitionId id, Throwable failure) implements Command {}
+
+    private record RemoveAgain(PartitionId id) implements Command {}
+
+    private final ReplicaContext replicaContext;
+    private final TimerScheduler<Command> timers;
+    private final Executor blocking;
+    /**
+     * The partitions that may have data on this node: left by an earlier process, or from a replica that this process
+     * has started. A partition stays in the set if its replica fails, because that data must be removed too when the
+     * partition moves away.
+     */
+    private final Set<PartitionId> leftBehind = new HashSet<>();
+
+    private final Set<PartitionId> unsure;
+
+    /** The replicas that wait to be started. */
+    private final TreeSet<PartitionId> queued = new TreeSet<>();
+
+    /** The replicas that were told to start, and may not have replayed their binlogs yet. */
+    private final Set<PartitionId> starting = new HashSet<>();
+
+    public static Behavior<Command> create(ReplicaContext replicaContext, ReplicaEntities entities) {
+        return create(replicaContext, () -> entities.start(replicaContext));
+    }
+
+    public static Behavior<Command> create(ReplicaContext replicaContext, Runnable startEntities) {
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(timers -> new ReplicaHost(context, timers, replicaContext, startEntities)));
+    }
+
+    /**
+     * Whether the store has data, but the journal has no binlog of this node. The data of replicas that are being
+     * removed does not count, because they need no binlog.
+     */
+    public static boolean lacksAllBinlogs(NodeId self, Store store, Binlogs binlogs) {
+        return binlogs.persistenceIds().stream().noneMatch(id -> id.startsWith(ReplicaLog.persistenceIdPrefix(self)))
+                && store.partitions().stream()
+                        .map(id -> store.replica(id).applyState())
+                        .anyMatch(applyState -> applyState.getAppliedIndex() > 0 && !applyState.getLeaving());
+    }
+
+    /** Removes all binlogs of a node whose replicas are not running. Blocks. */
+    public static void dropAllBinlogs(NodeId self, Binlogs binlogs) {
+        for (var id : binlogs.persistenceIds()) {
+            if (id.startsWith(ReplicaLog.persistenceIdPrefix(self))) {
+                binlogs.drop(id).toCompletableFuture().join();
+            }
+        }
+    }
+
+    private ReplicaHost(
+            ActorContext<Command> context,
+            TimerScheduler<Command> timers,
+            ReplicaContext replicaContext,
+            Runnable startEntities) {
+        super(context);
+        this.replicaContext = replicaContext;
+        this.timers = timers;
+        this.unsure = replicaContext.replicas().unsure();
+        this.blocking =
+                context.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
+        findLeftBehind();
+        var self = context.getSelf();
+        // A replica that has failed is started again.
+        replicaContext.replicas().onRemoved(id -> self.tell(Review.INSTANCE));
+        replicaContext.replicas().setOnSlotsChanged(() -> self.tell(Review.INSTANCE));
+        startEntities.run();
+        context.getSelf().tell(Review.INSTANCE);
+    }
+
+    private void findLeftBehind() {
+        var prefix = ReplicaLog.persistenceIdPrefix(replicaContext.self());
+        for (var persistenceId : replicaContext.binlogs().persistenceIds()) {
+            if (persistenceId.startsWith(prefix)) {
+                leftBehind.add(PartitionId.parse(persistenceId.substring(prefix.length())));
+            }
+        }
+        var stored = replicaContext.store().partitions();
+        leftBehind.addAll(stored);
+        if (!replicaContext.placements().isKnown(replicaContext.self())) {
+            unsure.addAll(leftBehind);
+        }
+        for (var id : stored) {
+            if (replicaContext.store().replica(id).applyState().getLeaving()
+                    && replicaContext.replicas().leaving().add(id)) {
+                remove(id);
+            }
+        }
+    }
+
+    @Override
+    public Receive<Command> createReceive() {
+        return newReceiveBuilder()
+                .onMessage(Review.class, review -> onReview())
+                .onMessage(StartMore.class, more -> isShuttingDown() ? this : startQueued())
+                .onMessage(Removed.class, this::onRemoved)
+                .onMessage(RemoveAgain.class, again -> remove(again.id()))
+                .onMessage(Stopped.class, this::onStopped)
+                .build();
+    }
+
+    /**
+     * Whether the node is shutting down. Its replicas are then being stopped, and waking them would delay the shutdown
+     * of Cluster Sharding.
+     */
+    private boolean isShuttingDown() {
+        return CoordinatedShutdown.get(getContext().getSystem())
+                .getShutdownReason()
+                .isPresent();
+    }
+
+    private Behavior<Command> onReview() {
+        if (isShuttingDown()) {
+            return this;
+        }
+        replicaContext.replicas().all().stream()
+                .filter(LocalReplica::isPrimary)
+                .filter(primary -> replicaContext
+                        .splits()
+                        .due(primary.id(), primary.slots())
+                        .isPresent())
+                .forEach(primary -> primary.log().tell(ReplicaLog.SplitIfDue.INSTANCE));
+        boolean missing = false;
+        boolean awaitsStarts = false;
+        queued.clear();
+        for (var id : replicaContext.placements().heldBy(replicaContext.self())) {
+            unsure.remove(id);
+            if (replicaContext.replicas().get(id) == null
+                    && !replicaContext.replicas().leaving().contains(id)) {
+                missing = true;
+                awaitsStarts |= AbsentReplica.mayBegin(id, replicaContext);
+                // The first WAKE may have been lost, or have come before the replica was allowed to start.
+                if (starting.contains(id)) {
+                    wake(id);
+                } else {
+                    queued.add(id);
+                }
+            }
+        }
+        replicaContext.replicas().setAwaitsStarts(awaitsStarts);
+        startQueued();
+        for (var id : present()) {
+            if (mustBeRemoved(id) && replicaContext.replicas().leaving().add(id)) {
+                retire(id);
+            }
+        }
+        if (missing) {
+            timers.startSingleTimer(Review.INSTANCE, RETRY);
+        }
+        return this;
+    }
+
+    private Behavior<Command> startQueued() {
+        if (queued.remove(PartitionId.META)) {
+            wake(PartitionId.META);
+        }
+        starting.removeIf(id -> !isStarting(id));
+        while (starting.size() < MAX_STARTING && !queued.isEmpty()) {
+            var id = queued.pollFirst();
+            wake(id);
+            if (isStarting(id)) {
+                starting.add(id);
+            }
+        }
+        replicaContext.replicas().setQueuedReplays(queued.size());
+        if (!queued.isEmpty()) {
+            timers.startSingleTimer(StartMore.INSTANCE, START_INTERVAL);
+        }
+        return this;
+    }
+
+    private void wake(PartitionId id) {
+        replicaContext.refs().of(id, replicaContext.self()).tell(Replica.Signal.WAKE);
+    }
+
+    /** Whether a replica that was woken is replaying its binlog, or is about to. */
+    private boolean isStarting(PartitionId id) {
+        var replica = replicaContext.replicas().get(id);
+        return replica == null ? AbsentReplica.mayBegin(id, replicaContext) : replica.isStarting();
+    }
+
+    private Set<PartitionId> present() {
+        replicaContext.replicas().all().forEach(replica -> leftBehind.add(replica.id()));
+        // A split also creates children that never start here.
+        leftBehind.addAll(replicaContext.store().partitions());
+        return Set.copyOf(leftBehind);
+    }
+
+    private boolean mustBeRemoved(PartitionId id) {
+        return replicaContext.placements().isGone(id)
+                || replicaContext.splits().isDuplicate(id)
+                || replicaContext.placements().isElsewhere(replicaContext.self(), id) && !unsure.contains(id);
+    }
+
+    private void retire(PartitionId id) {
+        var replica = replicaContext.replicas().get(id);
+        if (replica == null) {
+            remove(id);
+        } else {
+            getContext().watchWith(replica.actor(), new Stopped(id));
+            replica.actor().tell(Replica.Signal.RETIRE);
+        }
+    }
+
+    private Behavior<Command> onStopped(Stopped stopped) {
+        if (mustBeRemoved(stopped.id())) {
+            return remove(stopped.id());
+        }
+        // The partition was assigned to this node again meanwhile, so the replica continues with its data.
+        replicaContext.replicas().leaving().remove(stopped.id());
+        return onReview();
+    }
+
+    private Behavior<Command> remove(PartitionId id) {
+        getContext().pipeToSelf(removal(id), (done, failure) -> new Removed(id, failure));
+        return this;
+    }
+
+    private CompletionStage<Void> removal(PartitionId id) {
+        return CompletableFuture.runAsync(() -> markAsLeaving(id), blocking)
+                .thenCompose(
+                        marked -> replicaContext.binlogs().drop(ReplicaLog.persistenceId(replicaContext.self(), id)))
+                .thenRunAsync(() -> replicaContext.store().drop(id), blocking);
+    }
+
+    /**
+     * Marks the replica as leaving, even if the store has no data of it: a binlog that is half removed must not be
+     * used.
+     */
+    private void markAsLeaving(PartitionId id) {
+        replicaContext.store().replica(id).leave();
+        replicaContext.store().flush();
+    }
+
+    private Behavior<Command> onRemoved(Removed removed) {
+        var id = removed.id();
+        if (removed.failure() != null) {
+            getContext().getLog().warn("Removing the data of {} failed; trying again", id, removed.failure());
+            timers.startSingleTimer(id, new RemoveAgain(id), RETRY);
+            return this;
+        }
+        leftBehind.remove(id);
+        unsure.remove(id);
+        replicaContext.replicas().leaving().remove(id);
+        getContext().getLog().info("Removed the data of {}, which this node no longer holds", id);
+        return replicaContext.placements().isHeldBy(replicaContext.self(), id) ? onReview() : this;
+    }
+}

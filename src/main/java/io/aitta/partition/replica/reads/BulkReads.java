@@ -1,0 +1,288 @@
+package io.aitta.partition.replica.reads;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.Selection;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.partition.replica.LocalReplica;
+import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.binlog.ChangeLog;
+import io.aitta.partition.replica.reads.OpenScans.Snapshot;
+import io.aitta.partition.replica.reads.OpenScans.Taken;
+import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
+import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
+import io.aitta.partition.replica.requests.Query;
+import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Serves the reads of this node's replicas that take too long for the calling thread: pages of scans, counts and
+ * changes. Requests of this node and of other nodes are treated alike. A scan or count holds a snapshot while it reads,
+ * so the limit on open snapshots also limits their concurrency. Thread-safe.
+ */
+public final class BulkReads {
+    /**
+     * The maximum number of rows in one response, whatever was requested. With one more row of the largest size, and
+     * about 30 bytes of overhead for each row, a response stays below 2 MiB.
+     */
+    static final int MAX_ROWS = 8192;
+
+    static final int MAX_BYTES = 768 << 10;
+
+    private static final Duration SWEEP = Duration.ofSeconds(1);
+    private static final Logger LOG = LoggerFactory.getLogger(BulkReads.class);
+
+    private final LocalReplicas replicas;
+    private final OpenScans openScans;
+    private final Executor executor;
+
+    public BulkReads(LocalReplicas replicas, ScanSettings settings, ActorSystem<?> system) {
+        var dispatcher = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
+        this.replicas = replicas;
+        this.openScans = new OpenScans(settings.snapshots(), settings.keep(), System::nanoTime);
+        this.executor = dispatcher;
+        replicas.onRemoved(openScans::endAllOf);
+        replicas.stalls().onChange(() -> replicas.all().forEach(LocalReplica::notifyProgress));
+        system.scheduler().scheduleWithFixedDelay(SWEEP, SWEEP, openScans::endUnused, dispatcher);
+    }
+
+    /**
+     * Starts a read if the replica may serve it now. Does not block.
+     *
+     * @param then called once if the read was started, by any thread. The argument is empty if the replica has lost the
+     *     right to serve the read meanwhile, so that it must be routed again
+     * @return whether the read was started
+     */
+    public boolean tryStart(
+            LocalReplica replica,
+            Query query,
+            ReadLevel level,
+            long deadlineNanos,
+            Consumer<Optional<BulkReply>> then) {
+        if (!query.snapshot().isEmpty()) {
+            withSnapshot(replica, query, level, reopen(replica, query), then);
+            return true;
+        }
+        var applied = replica.read(level, leased -> replica.store().applyState(), unused -> {});
+        if (applied.isEmpty() || !isRunning(replica)) {
+            return false;
+        }
+        if (!(query instanceof Query.Changes changes)) {
+            withSnapshot(replica, query, level, openScans.open(replica.id()), then);
+        } else if (changes.longPoll() && applied.get().getAppliedIndex() <= changes.after()) {
+            longPoll(replica, changes, (deadlineNanos - replica.nowNanos()) / 2, then);
+        } else {
+            execute(executor, replica, () -> Optional.of(changes(replica, changes, applied.get())), then);
+        }
+        return true;
+    }
+
+    private boolean isRunning(LocalReplica replica) {
+        return replicas.get(replica.id()) == replica;
+    }
+
+    /**
+     * The threads for scans and counts. While the disk is slow, these are the I/O threads, so that a scan counts toward
+     * the node's budget of disk reads and does not block a thread of the bulk dispatcher.
+     */
+    private Executor executorForRows() {
+        var coldReads = replicas.coldReads();
+        return coldReads.isDiskSlow() ? coldReads.executor(IoThreads.Priority.BACKGROUND) : executor;
+    }
+
+    private void execute(
+            Executor threads,
+            LocalReplica replica,
+            Supplier<Optional<BulkReply>> read,
+            Consumer<Optional<BulkReply>> then) {
+        try {
+            // The data of a replica that has stopped may have been removed during the read.
+            threads.execute(() -> then.accept(attempt(replica, read).filter(reply -> isRunning(replica))));
+        } catch (RejectedExecutionException stopped) {
+            then.accept(Optional.of(new Rejection(ErrorReason.STOPPING, "node " + replica.node() + " is stopping")));
+        }
+    }
+
+    private static Optional<BulkReply> attempt(LocalReplica replica, Supplier<Optional<BulkReply>> read) {
+        try {
+            return read.get();
+        } catch (RuntimeException failure) {
+            LOG.warn("A read of {} failed", replica.id(), failure);
+            return replica.leavesReadsToPeers() ? Optional.empty() : Optional.of(replica.unreadable(failure));
+        }
+    }
+
+    // ---- scans and counts ---------------------------------------------------------------------------------------
+
+    private Taken reopen(LocalReplica replica, Query query) {
+        var id = SnapshotId.parse(query.snapshot()).filter(named -> named.node().equals(replica.node()));
+        if (id.isEmpty()) {
+            return Taken.Gone.INSTANCE;
+        }
+        if (query instanceof Query.Release) {
+            openScans.release(id.get().number(), replica.id());
+        }
+        return openScans.acquire(id.get().number(), replica.id());
+    }
+
+    private void withSnapshot(
+            LocalReplica replica, Query query, ReadLevel level, Taken taken, Consumer<Optional<BulkReply>> then) {
+        if (taken instanceof Taken.Acquired acquired) {
+            Supplier<Optional<BulkReply>> read = () -> query instanceof ScanQuery scan
+                    ? scan(replica, scan, level, acquired.snapshot())
+                    : count(replica, (Query.Count) query, level);
+            execute(executorForRows(), replica, read, reply -> {
+                // Release the snapshot before responding, because the request for the next page may come immediately.
+                giveBack(acquired.snapshot(), query, reply.orElse(null));
+                then.accept(reply);
+            });
+        } else if (taken == Taken.Gone.INSTANCE) {
+            then.accept(Optional.of(SnapshotId.expired(replica.id(), query.snapshot())));
+        } else {
+            then.accept(Optional.of(new Rejection(
+                    ErrorReason.OVERLOADED,
+                    query.snapshot().isEmpty()
+                            ? "node " + replica.node() + " has too many open scans (aitta.scan.snapshots)"
+                            : "another request is using the same scan")));
+        }
+    }
+
+    /**
+     * Keeps or closes a snapshot after a read. It is kept if more pages follow, and for a short time after the last of
+     * several pages. The snapshot of a scan with only one page is closed, because a retry can take a new snapshot.
+     */
+    private void giveBack(Snapshot snapshot, Query query, BulkReply reply) {
+        if (reply instanceof ScanReply.Page page && !page.snapshot().isEmpty()) {
+            openScans.giveBack(snapshot);
+        } else if (reply instanceof ScanReply.Page && !query.snapshot().isEmpty()) {
+            openScans.finish(snapshot);
+        } else {
+            openScans.end(snapshot);
+        }
+    }
+
+    private static Optional<BulkReply> scan(LocalReplica replica, ScanQuery query, ReadLevel level, Snapshot snapshot) {
+        if (snapshot.view() == null) {
+            replica.read(level, leased -> open(replica.store(), query.selection()), ReplicaStore.View::close)
+                    .ifPresent(snapshot::opened);
+        }
+        var view = snapshot.view();
+        if (view == null) {
+            return Optional.empty();
+        }
+        var applied = view.applyState();
+        if (!query.everything()
+                && !SlotRanges.of(applied).contains(query.selection().slots())) {
+            return Optional.of(misrouted(replica, query.selection()));
+        }
+        int maxRows = Math.min(query.maxRows(), MAX_ROWS);
+        int maxBytes = Math.min(query.maxBytes(), MAX_BYTES);
+        var page = query.everything()
+                ? view.everything(query.selection(), query.after(), maxRows, maxBytes)
+                : view.scan(
+                        query.selection(),
+                        query.after(),
+                        wanted(query.tag()),
+                        maxRows,
+                        maxBytes,
+                        query.keysOnly(),
+                        replica.nowMillis());
+        String name = page.next() == null ? "" : new SnapshotId(replica.node(), snapshot.number()).toString();
+        return Optional.of(new ScanReply.Page(
+                page,
+                name,
+                applied.getAppliedIndex(),
+                applied.getAppliedTerm(),
+                applied.getTimestampMillis(),
+                SlotRanges.of(applied)));
+    }
+
+    /** A scan of a whole table reads each block once, and must not displace clients' data from the cache. */
+    private static ReplicaStore.View open(ReplicaStore store, Selection selection) {
+        return selection.span().equals(KeySpan.ALL) && !selection.ordered() ? store.view() : store.cachingView();
+    }
+
+    private static Rejection misrouted(LocalReplica replica, Selection selection) {
+        return new Rejection(ErrorReason.WRONG_PARTITION, replica.id() + " does not own all of " + selection.slots());
+    }
+
+    private static Predicate<ByteString> wanted(ByteString tag) {
+        if (tag == null) {
+            return key -> true;
+        }
+        byte[] wanted = tag.toByteArray();
+        return key -> KeyHash.tagOf(key.toByteArray())
+                .filter(own -> Arrays.equals(own, wanted))
+                .isPresent();
+    }
+
+    private static Optional<BulkReply> count(LocalReplica replica, Query.Count query, ReadLevel level) {
+        return replica.read(
+                level,
+                leased -> {
+                    var estimate = replica.store().estimate(query.selection(), replica.nowMillis());
+                    // Check the slots after estimating, because a split may be applied at any time.
+                    return SlotRanges.of(replica.store().applyState())
+                                    .contains(query.selection().slots())
+                            ? new CountReply.Counted(estimate, replica.newestIndex())
+                            : misrouted(replica, query.selection());
+                },
+                unused -> {});
+    }
+
+    // ---- changes ------------------------------------------------------------------------------------------------
+
+    private void longPoll(LocalReplica replica, Query.Changes query, long nanos, Consumer<Optional<BulkReply>> then) {
+        var woken = new CompletableFuture<Void>();
+        Runnable listener = () -> woken.complete(null);
+        replica.progressListeners().add(listener);
+        if (replica.appliedIndex() > query.after() || !isRunning(replica)) {
+            // The replica has applied an entry, or stopped, before the listener was registered.
+            listener.run();
+        }
+        Supplier<Optional<BulkReply>> read = () -> replica.getsNewEntries()
+                ? Optional.of(changes(replica, query, replica.store().applyState()))
+                : Optional.empty();
+        woken.completeOnTimeout(null, nanos, TimeUnit.NANOSECONDS).thenRun(() -> {
+            replica.progressListeners().remove(listener);
+            execute(executor, replica, read, then);
+        });
+    }
+
+    private static BulkReply changes(LocalReplica replica, Query.Changes query, ApplyStateRecord upTo) {
+        long index = upTo.getAppliedIndex();
+        var found = query.after() == Query.Changes.INDEX_ONLY
+                ? Optional.<ChangeLog.Changes>empty()
+                : replica.changes().changes(query.after(), upTo, query.span(), Math.min(query.maxBytes(), MAX_BYTES));
+        if (found.isPresent()) {
+            return new ChangesReply.Page(
+                    found.get(), index, upTo.getAppliedTerm(), upTo.getTimestampMillis(), SlotRanges.of(upTo));
+        }
+        long keptAfter = replica.changes().keptAfter();
+        var now = replica.store().applyState();
+        return new ChangesReply.Kept(
+                Math.min(keptAfter, now.getAppliedIndex()), now.getAppliedIndex(), SlotRanges.of(now));
+    }
+}

@@ -1,0 +1,430 @@
+package io.aitta.partition.replica.requests;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.Operations;
+import io.aitta.kv.rows.Selection;
+import io.aitta.kv.types.Value;
+import io.aitta.metrics.WriteStages;
+import io.aitta.partition.replica.binlog.ChangeLog;
+import io.aitta.partition.replica.reads.BulkReads;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+
+/**
+ * Access to any partition of the cluster, wherever its replicas are. Thread-safe. The stages never fail: an error is a
+ * response. They complete on threads that must not be blocked.
+ */
+public interface PartitionAccess {
+    /** How fresh a read must be. */
+    sealed interface ReadLevel {
+        ReadLevel STRONG = new Strong();
+        /** Reads what the chosen replica has applied, however old it is. */
+        ReadLevel EVENTUAL = new Eventual(0);
+
+        /** Linearizable: from the primary, under its lease. */
+        record Strong() implements ReadLevel {}
+
+        /**
+         * From any replica that has applied the log up to {@code index}; the primary is asked if no replica gets there
+         * in time. This is session consistency: {@code index} is the highest log index that the client's read session
+         * has seen.
+         */
+        record Session(long index) implements ReadLevel {}
+
+        /** @param maxStalenessMillis the read sees everything that was committed at least this long ago; 0: no limit */
+        record Eventual(long maxStalenessMillis) implements ReadLevel {}
+
+        /**
+         * For watches: from any replica that has applied the log up to {@code index} and gets new entries, or else from
+         * the primary.
+         */
+        record Live(long index) implements ReadLevel {}
+    }
+
+    /** When a write is acknowledged. */
+    enum Acknowledgement {
+        /** After a majority has the write on disk and the primary has applied it. */
+        QUORUM,
+        /**
+         * After the primary has it on disk. It is lost if the primary is lost before a majority has it. A write that
+         * is rejected gets its response as with {@link #QUORUM}.
+         */
+        FAST
+    }
+
+    sealed interface WriteReply {
+        /** The log index of the write; 0 if it was rejected or its outcome is unknown. */
+        default long index() {
+            return 0;
+        }
+
+        /**
+         * The write is committed and applied.
+         *
+         * @param outcome a serialized {@code aitta.record.v1.Outcome}, which may say that the operation was rejected
+         * @param index log index of the write
+         * @param stages how long each stage took, for slow writes; else null
+         */
+        record Done(byte[] outcome, long index, WriteStages stages) implements WriteReply {
+            public Done(byte[] outcome, long index) {
+                this(outcome, index, null);
+            }
+
+            /** Whether the outcome is of this kind, without decoding it. */
+            public boolean is(Outcome.KindCase kind) {
+                return Operations.kindOf(outcome) == kind;
+            }
+
+            /** Whether the partition has rejected the write because it does not own its slots. */
+            public boolean isMisrouted() {
+                return is(Outcome.KindCase.REJECTED)
+                        && decode().getRejected().getReason() == ErrorReason.WRONG_PARTITION;
+            }
+
+            public Outcome decode() {
+                try {
+                    return Outcome.parseFrom(outcome);
+                } catch (InvalidProtocolBufferException corrupt) {
+                    throw new IllegalStateException("an outcome does not decode", corrupt);
+                }
+            }
+        }
+
+        /**
+         * Acknowledges a {@link Acknowledgement#FAST} write: it is in the primary's log at this index, but may still be
+         * lost.
+         */
+        record Ordered(long index) implements WriteReply {}
+
+        /** The write may have happened, or may still happen. */
+        record Unknown(String message) implements WriteReply {}
+    }
+
+    sealed interface GetReply {
+        /**
+         * One outcome for each get, in that order.
+         *
+         * @param index the replica had applied the log up to this index or less when it was read
+         */
+        record Found(List<GetOutcome> outcomes, long index) implements GetReply {
+            /** The value of the get at this position, from 0; empty if its key is missing. */
+            public Optional<Value> value(int position) {
+                var outcome = outcomes.get(position);
+                return outcome.hasValue() ? Optional.of(Value.of(outcome.getValue())) : Optional.empty();
+            }
+        }
+    }
+
+    /** The response to a request of any kind that has had no effect, with the reason. */
+    record Rejection(ErrorReason reason, String message)
+            implements WriteReply, GetReply, ScanReply, ChangesReply, CountReply {
+        /**
+         * The rejection when too few nodes can be reached.
+         *
+         * @param stalled the unreachable nodes whose disks hang; may be empty
+         * @param message says which nodes are missing
+         */
+        public static Rejection unreachable(List<NodeId> stalled, String message) {
+            return stalled.isEmpty()
+                    ? new Rejection(ErrorReason.NO_QUORUM, message)
+                    : new Rejection(ErrorReason.DISK_STALLED, "the disks of " + stalled + " hang, so " + message);
+        }
+    }
+
+    /**
+     * A write operation, with the information that is needed to route it.
+     *
+     * @param partition the partition that the caller expects to own the slots. If a split has moved the slots, the
+     *     write is routed to their new owner
+     * @param slots the hash slots of the operation's keys; null if the operation is for {@code partition} itself,
+     *     whichever slots that owns
+     * @param isDivisible whether each partition that owns some of the slots gets the operation. If false, the write is
+     *     rejected with CROSS_SLOT if its slots belong to several partitions
+     * @param operation a serialized {@code aitta.record.v1.Operation}; the caller has checked its size, and must not change it
+     * @param connection identifies the client connection; any number will do. A write that waits for the disk holds up
+     *     only the later writes with the same number
+     * @param hasScript whether the operation runs a script, which may take longer than its deadline:
+     *     see {@link io.aitta.kv.TimeLimit}
+     */
+    record Write(
+            PartitionId partition,
+            SlotRange slots,
+            boolean isDivisible,
+            byte[] operation,
+            int connection,
+            boolean hasScript) {
+        /** A write that the node itself makes, not a client. Such writes have connection number 0. */
+        public Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation) {
+            this(partition, slots, isDivisible, operation, 0, false);
+        }
+
+        public Write from(int otherConnection) {
+            return new Write(partition, slots, isDivisible, operation, otherConnection, hasScript);
+        }
+
+        public Write withScript() {
+            return new Write(partition, slots, isDivisible, operation, connection, true);
+        }
+
+        /** @param slot the hash slot of the operation's keys; negative if the keys are in several slots */
+        public static Write toKeys(PartitionId partition, int slot, byte[] operation) {
+            return new Write(partition, slot < 0 ? SlotRange.ALL : new SlotRange(slot, slot), false, operation);
+        }
+
+        public static Write toAllKeys(PartitionId partition, SlotRange slots, byte[] operation) {
+            return new Write(partition, slots, true, operation);
+        }
+
+        public static Write toPartition(PartitionId partition, byte[] operation) {
+            return new Write(partition, null, false, operation);
+        }
+
+        /**
+         * The total {@link Response#weight} of all responses to this write: its number of slots if it is divisible, and
+         * otherwise 1. A caller has all responses when their weights add up to this value.
+         */
+        public int weight() {
+            return isDivisible ? slots.last() - slots.first() + 1 : 1;
+        }
+    }
+
+    /**
+     * One partition's response to a write. A write that was divided among several partitions gets several responses.
+     *
+     * @param position the index of the write in the list that the caller passed
+     * @param weight the part of {@link Write#weight} that this response accounts for
+     */
+    record Response(int position, int weight, PartitionId partition, WriteReply reply) {}
+
+    /** The handle of a blocking Redis command in progress, such as BLPOP. */
+    interface Wait {
+        /** Whether the command is blocked: its first attempt has found no data. */
+        boolean hasBegun();
+
+        /**
+         * Ends the wait. The response is then {@code Outcome.canceled}, or the command's result if a write has served
+         * the command first.
+         *
+         * @param deadlineNanos if the primary cannot be reached by this time, the outcome is unknown
+         */
+        void cancel(long deadlineNanos);
+
+        /**
+         * Cancels the wait, and promises that its result has reached no client and never will. Any elements that a
+         * blocking pop has removed, or removes later, are then put back. May be called before or after the response,
+         * and more than once.
+         *
+         * @param deadlineNanos as for {@link #cancel}
+         */
+        void abandon(long deadlineNanos);
+    }
+
+    /** The current time for key expiry, in Unix milliseconds. It may differ from this node's own wall clock. */
+    long nowMillis();
+
+    /** {@link #nowMillis} in microseconds. */
+    default long nowMicros() {
+        return nowMillis() * 1_000;
+    }
+
+    /** The log index that this node's replica of a partition has applied; -1 if the node has no such replica. */
+    default long localAppliedIndex(PartitionId partition) {
+        return -1;
+    }
+
+    /**
+     * Applies writes to one table. Each write is applied at most once, and the list as a whole is not atomic. The
+     * writes of a {@link Write#connection} to a slot take effect in the order of the calls, across failovers, primary
+     * transfers and splits. They are sent again until their deadline if necessary.
+     *
+     * @param deadlineNanos on the clock of {@link System#nanoTime()}. The responses come shortly after the deadline at
+     *     the latest, unless {@code retriesDuringOutage} is set and the writes share a batch with
+     *     {@linkplain Write#hasScript a script}
+     * @param retriesDuringOutage whether the writes keep waiting and being retried while this node reaches no majority, instead
+     *     of failing at once. It is for a caller that has no other writes to these partitions in progress, and no other
+     *     node to try. The call then counts as a connection of its own, and its writes take turns with the writes of
+     *     later calls. After each turn, the timeout starts again for the remaining writes
+     * @param observer receives the responses in any order, on any thread, possibly before this method returns; must not
+     *     block
+     */
+    void write(
+            List<Write> writes,
+            Acknowledgement acknowledgement,
+            long deadlineNanos,
+            boolean retriesDuringOutage,
+            Consumer<Response> observer);
+
+    /**
+     * Like {@link #write(List, Acknowledgement, long, boolean, Consumer)}, but collects all responses, and returns them
+     * in the order of their writes.
+     */
+    default CompletionStage<List<Response>> writeAll(
+            List<Write> writes, Acknowledgement acknowledgement, long deadlineNanos) {
+        if (writes.isEmpty()) {
+            return CompletableFuture.completedFuture(List.of());
+        }
+        var all = new CompletableFuture<List<Response>>();
+        var responses = new ConcurrentLinkedQueue<Response>();
+        var missing = new AtomicInteger(writes.stream().mapToInt(Write::weight).sum());
+        write(writes, acknowledgement, deadlineNanos, false, response -> {
+            responses.add(response);
+            if (missing.addAndGet(-response.weight()) == 0) {
+                all.complete(responses.stream()
+                        .sorted(Comparator.comparingInt(Response::position))
+                        .toList());
+            }
+        });
+        return all;
+    }
+
+    /** Applies one operation to the given partition, whichever slots it owns, and returns the response. */
+    default CompletionStage<WriteReply> write(
+            PartitionId partition, byte[] operation, Acknowledgement acknowledgement, long deadlineNanos) {
+        var reply = new CompletableFuture<WriteReply>();
+        write(
+                List.of(Write.toPartition(partition, operation)),
+                acknowledgement,
+                deadlineNanos,
+                false,
+                response -> reply.complete(response.reply()));
+        return reply;
+    }
+
+    /**
+     * Runs a blocking Redis command, in order with the writes. If the command finds no data, it waits at the primary
+     * until a write serves it or it is canceled. The wait survives any outage. If the response is an unknown outcome,
+     * and a pop later turns out to have taken elements, they are put back.
+     *
+     * @param deadlineNanos the deadline for sending the command's first attempt; it does not limit the wait
+     * @param observer called once, by any thread; must not block
+     */
+    Wait await(Write command, long deadlineNanos, Consumer<WriteReply> observer);
+
+    /**
+     * Reads values or runs read-only Redis commands in one partition. Each get sees a single point in time. Plain
+     * values are all read at the same point in time, up to a total of {@link io.aitta.common.SizeLimits#VALUES} bytes.
+     */
+    CompletionStage<GetReply> get(PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos);
+
+    /** As {@link #get}, but may serve only the first gets, at least one, if they are slow or their results are large. */
+    default CompletionStage<GetReply> getFirst(
+            PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
+        return get(partition, gets, level, deadlineNanos);
+    }
+
+    /** As {@link #get}, for plain values only. */
+    default CompletionStage<GetReply> read(
+            PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
+        var gets = new ArrayList<GetOperation>(keys.size());
+        for (byte[] key : keys) {
+            gets.add(GetOperation.newBuilder()
+                    .setKey(UnsafeByteOperations.unsafeWrap(key))
+                    .build());
+        }
+        return get(partition, gets, level, deadlineNanos);
+    }
+
+    /**
+     * A request for one page of a scan of one partition.
+     *
+     * @param selection if the snapshot lacks any of its slots, the response is WRONG_PARTITION
+     * @param tag only keys with this hash tag; null: all keys
+     * @param after the key after which to continue; null: start at the beginning of the span
+     * @param maxRows at least 1
+     * @param snapshot names the snapshot of the previous page; empty: take a new snapshot
+     * @param relaxed continue with a newer snapshot if the snapshot of the previous page is closed
+     * @param everything return all rows, as {@link ReplicaStore.View#everything} does; {@code after} is then the {@code next}
+     *     of the previous page, tag and {@code keysOnly} are ignored, and the snapshot may lack slots of the selection
+     */
+    record ScanQuery(
+            Selection selection,
+            ByteString tag,
+            ByteString after,
+            int maxRows,
+            int maxBytes,
+            boolean keysOnly,
+            String snapshot,
+            boolean relaxed,
+            boolean everything)
+            implements Query {
+        public ScanQuery withNewSnapshot() {
+            return new ScanQuery(selection, tag, after, maxRows, maxBytes, keysOnly, "", relaxed, everything);
+        }
+    }
+
+    /** The response to a query that {@link BulkReads} serves. */
+    sealed interface BulkReply {}
+
+    sealed interface ScanReply extends BulkReply {
+        /**
+         * @param rows the rows; {@code next} is null at the end of the partition. The snapshot is then kept for a few seconds,
+         *     so that the same page can be read again
+         * @param snapshot names the snapshot, for the next page
+         * @param index the log index of the snapshot
+         * @param term the term of the entry at that index
+         * @param timestampMillis the timestamp that the primary gave the newest write in the snapshot, in Unix
+         *     milliseconds
+         * @param slots the slots that the partition owns in the snapshot
+         */
+        record Page(
+                ReplicaStore.Page rows, String snapshot, long index, long term, long timestampMillis, SlotRange slots)
+                implements ScanReply {}
+    }
+
+    /**
+     * Reads a page of a scan. The read level only matters for the first page, because later pages use the same
+     * snapshot.
+     */
+    CompletionStage<ScanReply> scan(PartitionId partition, ScanQuery query, ReadLevel level, long deadlineNanos);
+
+    sealed interface ChangesReply extends BulkReply {
+        /**
+         * @param changes the changes that were found. More may follow if {@code changes.lookedAtTo()} is less than
+         *     {@code index}
+         * @param index the index up to which the replica had applied the log
+         * @param term the term of the entry at that index
+         * @param timestampMillis the timestamp that the primary gave the newest write up to that index, in Unix
+         *     milliseconds
+         * @param slots the slots that the partition owned at that index
+         */
+        record Page(ChangeLog.Changes changes, long index, long term, long timestampMillis, SlotRange slots)
+                implements ChangesReply {}
+
+        /**
+         * The response if the requested changes are no longer retained, or to {@link Query.Changes#INDEX_ONLY}: the
+         * replica has the changes after {@code oldestAfter}, up to {@code index}.
+         */
+        record Kept(long oldestAfter, long index, SlotRange slots) implements ChangesReply {}
+    }
+
+    /** Reads changes from a replica's binlog, for watches and incremental backups. */
+    CompletionStage<ChangesReply> changes(
+            PartitionId partition, Query.Changes query, ReadLevel level, long deadlineNanos);
+
+    /** Closes the snapshot of a scan early. This is optional, because unused snapshots are closed after a while. */
+    default void release(PartitionId partition, String snapshot) {}
+
+    sealed interface CountReply extends BulkReply {
+        record Counted(ReplicaStore.Estimate estimate, long index) implements CountReply {}
+    }
+
+    /** Estimates the number and the size of the selected keys. WRONG_PARTITION if the partition lacks any of the slots. */
+    CompletionStage<CountReply> count(PartitionId partition, Selection selection, ReadLevel level, long deadlineNanos);
+}

@@ -1,0 +1,43 @@
+package io.aitta.partition.replica.requests;
+
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.Selection;
+import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.reads.BulkReads;
+import io.aitta.partition.replica.reads.SnapshotId;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
+import io.aitta.proto.record.v1.GetOperation;
+import java.util.List;
+
+/** What a {@link Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
+public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release {
+    /**
+     * The {@link SnapshotId} of the open scan that this query continues. Only the node with that snapshot can serve the
+     * query. Empty if the query has no snapshot; the read level then decides which replicas may serve it.
+     */
+    default String snapshot() {
+        return "";
+    }
+
+    /** Values, or read-only Redis commands. All other queries are for {@link BulkReads}. */
+    record Keys(List<GetOperation> gets) implements Query {}
+
+    record Count(Selection selection) implements Query {}
+
+    /**
+     * The changes that entries after a log index made in a span.
+     *
+     * @param after at least 0, or {@link #INDEX_ONLY}
+     * @param maxBytes approximate maximum size; the changes of one entry are never split
+     * @param longPoll whether a replica without such entries waits for one, for up to half the time until the deadline
+     */
+    record Changes(long after, KeySpan span, int maxBytes, boolean longPoll) implements Query {
+        /**
+         * A value of {@code after} that asks for no changes, but only for the range of log indexes that is retained.
+         */
+        public static final long INDEX_ONLY = -1;
+    }
+
+    /** Closes a snapshot. The response is SCAN_EXPIRED, as it is for all later queries that name this snapshot. */
+    record Release(String snapshot) implements Query {}
+}

@@ -1,0 +1,177 @@
+package io.aitta.partition.replica.requests;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.Selection;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
+import io.aitta.proto.record.v1.PartitionName;
+import io.aitta.proto.record.v1.ReplicaRequest;
+import io.aitta.proto.record.v1.ReplicaRequest.Read;
+import io.aitta.proto.record.v1.ReplicaRequest.Write;
+import java.util.List;
+import java.util.Optional;
+
+/** The encoding of requests to replicas. Decoding throws {@link IllegalArgumentException} for an unknown kind. */
+public final class RequestCodec {
+    private RequestCodec() {}
+
+    public static PartitionName encode(PartitionId id) {
+        return PartitionName.newBuilder()
+                .setTable(id.table())
+                .setTableEpoch(id.tableEpoch())
+                .setPartition(id.partition())
+                .build();
+    }
+
+    public static PartitionId decode(PartitionName name) {
+        return new PartitionId(name.getTable(), name.getTableEpoch(), name.getPartition());
+    }
+
+    /** Encodes a request. The caller must set the partition and the origin. */
+    static ReplicaRequest.Builder encode(Replica.Request request, long nowNanos) {
+        var encoded = ReplicaRequest.newBuilder()
+                .setCorrelation(request.correlation())
+                .setAgeNanos(nowNanos - request.sinceNanos())
+                .setRemainingNanos(request.deadlineNanos() - nowNanos)
+                .setHops(request.hops());
+        if (request instanceof Replica.Read read) {
+            return encoded.setRead(encode(read.query(), encode(read.level())));
+        }
+        var write = (Replica.Write) request;
+        var operations = Write.newBuilder().setFast(write.fast()).addAllTags(write.tags());
+        Optional.ofNullable(write.stamp()).ifPresent(operations::setStamp);
+        write.operations().forEach(operation -> operations.addOperations(UnsafeByteOperations.unsafeWrap(operation)));
+        return encoded.setWrite(operations);
+    }
+
+    static Replica.Request decode(ReplicaRequest request, Requester origin, long nowNanos) {
+        long since = nowNanos - request.getAgeNanos();
+        long deadline = nowNanos + request.getRemainingNanos();
+        if (!request.hasWrite()) {
+            var read = request.getRead();
+            return new Replica.Read(
+                    level(read), since, deadline, origin, request.getCorrelation(), request.getHops(), query(read));
+        }
+        var write = request.getWrite();
+        var operations =
+                write.getOperationsList().stream().map(ByteString::toByteArray).toList();
+        return new Replica.Write(
+                request.getCorrelation(),
+                write.hasStamp() ? write.getStamp() : null,
+                write.getFast(),
+                since,
+                deadline,
+                origin,
+                request.getHops(),
+                operations,
+                write.getTagsCount() == operations.size() ? List.copyOf(write.getTagsList()) : List.of());
+    }
+
+    private static Read.Builder encode(ReadLevel level) {
+        var read = Read.newBuilder();
+        if (level instanceof ReadLevel.Session session) {
+            read.setSessionIndex(session.index());
+        } else if (level instanceof ReadLevel.Eventual eventual) {
+            read.setMaxStalenessMillis(eventual.maxStalenessMillis());
+        } else if (level instanceof ReadLevel.Live live) {
+            read.setLiveIndex(live.index());
+        }
+        return read;
+    }
+
+    private static ReadLevel level(Read read) {
+        return switch (read.getLevelCase()) {
+            case SESSION_INDEX -> new ReadLevel.Session(read.getSessionIndex());
+            case MAX_STALENESS_MILLIS -> new ReadLevel.Eventual(read.getMaxStalenessMillis());
+            case LIVE_INDEX -> new ReadLevel.Live(read.getLiveIndex());
+            case LEVEL_NOT_SET -> ReadLevel.STRONG;
+        };
+    }
+
+    private static Read.Builder encode(Query query, Read.Builder read) {
+        if (query instanceof Query.Keys keys) {
+            return read.setKeys(Read.Keys.newBuilder().addAllGets(keys.gets()));
+        } else if (query instanceof ScanQuery scan) {
+            return read.setScan(encode(scan));
+        } else if (query instanceof Query.Count count) {
+            return read.setCount(encode(count.selection()));
+        } else if (query instanceof Query.Changes changes) {
+            return read.setChanges(Read.Changes.newBuilder()
+                    .setAfter(changes.after())
+                    .setSpan(encode(changes.span()))
+                    .setMaxBytes(changes.maxBytes())
+                    .setLongPoll(changes.longPoll()));
+        }
+        return read.setRelease(((Query.Release) query).snapshot());
+    }
+
+    private static Query query(Read read) {
+        var changes = read.getChanges();
+        return switch (read.getQueryCase()) {
+            case KEYS -> new Query.Keys(read.getKeys().getGetsList());
+            case SCAN -> decode(read.getScan());
+            case COUNT -> new Query.Count(decode(read.getCount()));
+            case CHANGES ->
+                new Query.Changes(
+                        changes.getAfter(), decode(changes.getSpan()), changes.getMaxBytes(), changes.getLongPoll());
+            case RELEASE -> new Query.Release(read.getRelease());
+            case QUERY_NOT_SET -> throw new IllegalArgumentException("a request of an unknown kind");
+        };
+    }
+
+    private static Read.Scan.Builder encode(ScanQuery query) {
+        var scan = Read.Scan.newBuilder()
+                .setSelection(encode(query.selection()))
+                .setMaxRows(query.maxRows())
+                .setMaxBytes(query.maxBytes())
+                .setKeysOnly(query.keysOnly())
+                .setSnapshot(query.snapshot())
+                .setRelaxed(query.relaxed())
+                .setEverything(query.everything());
+        Optional.ofNullable(query.tag()).ifPresent(scan::setTag);
+        Optional.ofNullable(query.after()).ifPresent(scan::setAfter);
+        return scan;
+    }
+
+    private static ScanQuery decode(Read.Scan scan) {
+        return new ScanQuery(
+                decode(scan.getSelection()),
+                scan.hasTag() ? scan.getTag() : null,
+                scan.hasAfter() ? scan.getAfter() : null,
+                scan.getMaxRows(),
+                scan.getMaxBytes(),
+                scan.getKeysOnly(),
+                scan.getSnapshot(),
+                scan.getRelaxed(),
+                scan.getEverything());
+    }
+
+    private static Read.Selection.Builder encode(Selection selection) {
+        return Read.Selection.newBuilder()
+                .setSpan(encode(selection.span()))
+                .setSlots(SlotRanges.encode(selection.slots()))
+                .setOrdered(selection.ordered())
+                .setFromRandomKey(selection.fromRandomKey());
+    }
+
+    private static Selection decode(Read.Selection selection) {
+        return new Selection(
+                decode(selection.getSpan()),
+                SlotRanges.decode(selection.getSlots()),
+                selection.getOrdered(),
+                selection.getFromRandomKey());
+    }
+
+    private static Read.Span.Builder encode(KeySpan span) {
+        return Read.Span.newBuilder().setFrom(span.from()).setTo(span.to());
+    }
+
+    private static KeySpan decode(Read.Span span) {
+        return new KeySpan(span.getFrom(), span.getTo());
+    }
+}

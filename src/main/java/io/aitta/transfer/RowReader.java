@@ -1,0 +1,17 @@
+package io.aitta.transfer;
+
+import java.io.IOException;
+
+/** Reads rows, one at a time. Not thread-safe. */
+interface RowReader {
+    /**
+     * Returns the next row; null at the end.
+     *
+     * @throws Row.InvalidRowException if the row is invalid; the next call reads the row after it
+     * @throws IOException if nothing more can be read
+     */
+    Row next() throws IOException;
+
+    /** The one-based line number at which the last row started. */
+    long line();
+}

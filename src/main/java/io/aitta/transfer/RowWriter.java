@@ -1,0 +1,179 @@
+package io.aitta.transfer;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException.Rejected;
+import io.aitta.client.AittaTable;
+import io.aitta.client.Condition;
+import io.aitta.client.SetOptions;
+import io.aitta.client.SetResult;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.ValueTypes;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Writes rows into a table. The rows of a key must be written one after the other. If one of them is not written,
+ * the later ones are left out, so that they are not mixed into another value. Thread-safe.
+ */
+public final class RowWriter implements Pump.Sink<Object> {
+    /** Errors that concern only one key. */
+    public static final Set<ErrorReason> BAD_KEY = Set.of(
+            ErrorReason.EMPTY_KEY,
+            ErrorReason.KEY_TOO_LARGE,
+            ErrorReason.VALUE_TOO_LARGE,
+            ErrorReason.REQUEST_TOO_LARGE,
+            ErrorReason.RESPONSE_TOO_LARGE,
+            ErrorReason.REQUEST_TOO_SLOW,
+            ErrorReason.MALFORMED_REQUEST,
+            ErrorReason.WRONG_TYPE);
+
+    /** The largest value that any cluster can be configured to accept, in bytes. */
+    private static final int MAX_VALUE_BYTES = SizeLimits.MAX_REQUEST / 4;
+
+    /**
+     * The number of keys whose last attempt is remembered. It exceeds the number of rows in flight, so no key is
+     * forgotten while it is being written.
+     */
+    private static final int REMEMBERED_KEYS = 4 * Pump.MAX_ROWS;
+
+    /**
+     * @param mayBeOwn whether an earlier attempt of this import may have created the key, so that an existing key may
+     *     be incomplete
+     * @param beganNanos when the key's first row was sent. The key's time to live counts from then
+     */
+    private record Attempt(long offset, boolean written, boolean mayBeOwn, long beganNanos) {}
+
+    private final AittaTable table;
+    private final boolean ifAbsent;
+    private final boolean resumed;
+    private final SetBatcher strings;
+    private final Cache<ByteString, Attempt> attempts = CacheBuilder.newBuilder()
+            .concurrencyLevel(1)
+            .maximumSize(REMEMBERED_KEYS)
+            .build();
+
+    /** @param resumed whether an earlier run may have written a part of a collection */
+    public RowWriter(AittaTable table, boolean ifAbsent, boolean resumed) {
+        this.table = table;
+        this.ifAbsent = ifAbsent;
+        this.resumed = resumed;
+        var neverExpiring = SetOptions.DEFAULT.neverExpiring();
+        strings = new SetBatcher((key, value) -> table.set(key, value, neverExpiring), table::multiSetNeverExpiring);
+    }
+
+    @Override
+    public CompletionStage<Boolean> write(Object origin, Row row) {
+        if (row.isString()) {
+            return write(row);
+        }
+        var last = attempts.getIfPresent(row.key());
+        if (row.offset() > 0 && (last == null ? ifAbsent : !last.written && last.offset != row.offset())) {
+            return ifAbsent && (last == null || last.mayBeOwn)
+                    ? CompletableFuture.failedStage(
+                            new Rejected(
+                                    Rejected.Kind.PRECONDITION,
+                                    ErrorReason.MALFORMED_REQUEST,
+                                    "the key exists, but an interrupted attempt may have left it incomplete; if so, delete it and import it again"))
+                    : CompletableFuture.completedStage(false);
+        }
+        long beganNanos = row.offset() == 0 || last == null ? System.nanoTime() : last.beganNanos;
+        return writeAfter(row, Duration.ofNanos(System.nanoTime() - beganNanos).toMillis())
+                .whenComplete((written, failure) -> attempts.put(
+                        row.key(),
+                        new Attempt(row.offset(), failure == null && written, resumed || last != null, beganNanos)));
+    }
+
+    /**
+     * Writes a row, with its time to live reduced by the time since the key's first row. A later row of a hash creates
+     * the key again if it is missing, which must not prolong the key's life.
+     */
+    private CompletionStage<Boolean> writeAfter(Row row, long elapsedMillis) {
+        if (row.offset() == 0 || row.remainingMillis().isEmpty()) {
+            return write(row);
+        }
+        long left = row.remainingMillis().getAsLong() - elapsedMillis;
+        return left <= 0 ? CompletableFuture.completedStage(false) : write(row.expiringAfter(left));
+    }
+
+    /**
+     * Writes one row, which is idempotent. The stage completes with false if the row was left out, because an existing
+     * key was kept, or because the key has expired since its first row.
+     */
+    public CompletionStage<Boolean> write(Row row) {
+        long millis = row.remainingMillis().orElse(0);
+        if (row.isString() && row.value().size() > MAX_VALUE_BYTES) {
+            return tooLarge(row.value().size());
+        } else if (row.isString() && millis == 0 && !ifAbsent) {
+            return strings.set(row.key(), row.value()).thenApply(written -> true);
+        } else if (row.isString()) {
+            var options = millis == 0
+                    ? SetOptions.DEFAULT.neverExpiring()
+                    : SetOptions.DEFAULT.expiringAfter(Duration.ofMillis(millis));
+            return table.set(row.key(), row.value(), ifAbsent ? options.onlyIf(Condition.absent()) : options)
+                    .thenApply(SetResult::applied);
+        }
+        return execute(table, restorePart(row, ifAbsent)).thenApply(reply -> reply.getInteger() == 1);
+    }
+
+    /**
+     * Like {@link #write(Row)}, with an expiry time that does not depend on when the write arrives.
+     *
+     * @param row the row, which must have no time to live
+     * @param millis when the key expires, in Unix milliseconds by the cluster's clock
+     */
+    public CompletionStage<Boolean> writeExpiringAt(Row row, long millis) {
+        if (row.isString()) {
+            return execute(
+                            table,
+                            Element.of("SET", row.key(), row.value(), "PXAT", millis)
+                                    .items())
+                    .thenApply(ok -> true);
+        }
+        return execute(table, restorePart(row, millis, "REPLACE", "ABSTTL"))
+                .thenApply(reply -> reply.getInteger() == 1);
+    }
+
+    public static CompletionStage<RedisReply> execute(AittaTable table, List<ByteString> command) {
+        long bytes = command.stream().mapToLong(ByteString::size).sum();
+        boolean isTooLarge =
+                bytes > SizeLimits.MAX_REQUEST / 2 || command.stream().anyMatch(word -> word.size() > MAX_VALUE_BYTES);
+        return isTooLarge ? tooLarge(bytes) : table.execute(command);
+    }
+
+    /**
+     * Fails a write without sending it, because a message that is far too large would break the gRPC stream that it
+     * shares with other rows.
+     */
+    private static <T> CompletionStage<T> tooLarge(long bytes) {
+        return CompletableFuture.failedStage(new Rejected(
+                Rejected.Kind.BAD_INPUT, ErrorReason.VALUE_TOO_LARGE, "a write of " + bytes + " bytes is too large"));
+    }
+
+    /** The command that writes a row of a collection. */
+    public static List<ByteString> restorePart(Row row, boolean ifAbsent) {
+        return restorePart(row, row.remainingMillis().orElse(0), ifAbsent ? "NX" : "REPLACE");
+    }
+
+    private static List<ByteString> restorePart(Row row, long millis, String... options) {
+        var command =
+                new ArrayList<>(Element.of("RESTOREPART", row.key(), millis, ValueTypes.name(row.type()), row.offset())
+                        .items());
+        for (String option : options) {
+            command.add(ByteString.copyFromUtf8(option));
+        }
+        for (Element element : row.elements()) {
+            command.add(ByteString.copyFromUtf8(Integer.toString(element.items().size())));
+            command.addAll(element.items());
+        }
+        return command;
+    }
+}

@@ -1,0 +1,86 @@
+package io.aitta.transfer;
+
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException;
+import io.aitta.client.ScanEntry;
+import io.aitta.client.ScanPage;
+import io.aitta.kv.redis.DumpCommands;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.ValueTypes;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/**
+ * The rows of a table scan, as the source of an export. While one page is written the next is fetched, and no more than
+ * these two are held in memory. Each row has its own origin, so that the {@link Pump} counts all rows of a collection.
+ *
+ * @param pages fetches the page after a cursor. The scan must continue even if its snapshot is lost; see {@link
+ *     io.aitta.client.AittaTable#scanPage}
+ * @param commands runs a Redis command, and waits for its reply
+ */
+public record TableRows(
+        Function<ByteString, CompletionStage<ScanPage>> pages, Function<List<ByteString>, RedisReply> commands)
+        implements Pump.Source<Object> {
+    /** @throws AittaException if a page cannot be fetched */
+    @Override
+    public void read(Checkpoint.State from, Pump<Object> pump) throws IOException {
+        var cursor = ByteString.copyFrom(from.cursor());
+        var coming = pages.apply(cursor);
+        while (true) {
+            ScanPage page = await(coming, cursor, pump);
+            cursor = page.cursor();
+            coming = page.isLast() ? null : pages.apply(cursor);
+            page.entries().forEach(entry -> read(entry, row -> pump.write(new Object(), row)));
+            if (page.isLast()) {
+                // No checkpoint: the empty cursor of the last page would mean the beginning.
+                return;
+            }
+            pump.reached(0, cursor);
+        }
+    }
+
+    private ScanPage await(CompletionStage<ScanPage> coming, ByteString cursor, Pump<Object> pump) {
+        for (int tries = 1; ; tries++) {
+            try {
+                return (tries == 1 ? coming : pages.apply(cursor))
+                        .toCompletableFuture()
+                        .get();
+            } catch (ExecutionException failed) {
+                AittaException e = AittaException.of(failed);
+                if (e.retryAfter().isEmpty() || tries == Pump.TRIES) {
+                    throw e;
+                }
+                pump.checkStopped();
+            } catch (InterruptedException e) {
+                throw new AittaException.Unavailable(ErrorReason.INTERRUPTED, "interrupted while waiting for rows");
+            }
+        }
+    }
+
+    private void read(ScanEntry entry, Consumer<Row> rows) {
+        var rest = entry.value().timeToLive().stream()
+                .mapToLong(Duration::toMillis)
+                .findAny();
+        if (entry.type() == ValueType.VALUE_TYPE_STRING) {
+            rows.accept(new Row(entry.key(), entry.value().bytes(), rest));
+            return;
+        }
+        var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows);
+        var cursor = ByteString.EMPTY;
+        do {
+            var part = commands.apply(Element.of("DUMPPART", entry.key(), ValueTypes.name(entry.type()), cursor)
+                    .items());
+            cursor = part.getElements(0).getText();
+            DumpCommands.elementsOf(part).forEach(splitter::add);
+        } while (!cursor.isEmpty());
+        splitter.flush();
+    }
+}

@@ -1,0 +1,296 @@
+package io.aitta.transfer.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaTable;
+import io.aitta.client.KeyRange;
+import io.aitta.client.ScanOptions;
+import io.aitta.client.ScanPage;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.Follower;
+import io.aitta.kv.redis.ReplayCommand;
+import io.aitta.kv.types.Element;
+import io.aitta.proto.record.v1.Following;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.transfer.Pump;
+import io.aitta.transfer.RowWriter;
+import io.aitta.transfer.WriteWindow;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/**
+ * A table that follows a database of Redis, and the writes that are waiting to be sent to it. Each partition stores its
+ * position in the stream of each source, that is, of each Redis primary ({@link ReplayCommand}). Positions are
+ * replication offsets, or negative for the rows of a snapshot. The partitions themselves report which slots they own,
+ * so a split is handled without reading the topology. Not thread-safe.
+ */
+final class FollowedTable {
+    /** The value of {@link Command#slot} for a command that is sent to every partition. */
+    static final int ALL_SLOTS = -1;
+
+    /**
+     * A Redis command, and the slot by which it is routed.
+     *
+     * @param words the command's name and arguments; empty to only advance the partition's position
+     */
+    record Command(int slot, List<ByteString> words) {}
+
+    /** Commands that take effect together in each partition. */
+    record Write(long position, List<Command> commands) {}
+
+    /** @param confirmed by source, a position that the partition is known to have reached */
+    record Partition(SlotRange slots, Map<Integer, Long> confirmed) {
+        long confirmedFor(int source) {
+            return confirmed.getOrDefault(source, Follower.START);
+        }
+    }
+
+    private final AittaTable table;
+    private final String run;
+    private final BiConsumer<Write, String> onRejected;
+
+    /**
+     * The table's partitions, by their first slot. They cover all slots, but some may have been split since they were
+     * last read.
+     */
+    private final TreeMap<Integer, Partition> partitions = new TreeMap<>();
+
+    private final Map<Integer, ByteString> keysBySlot = new HashMap<>();
+
+    /** The writes that have not been sent yet, by source. */
+    private Map<Integer, List<Write>> waiting = new TreeMap<>();
+
+    /**
+     * @param known the partitions that {@link #partitions()} has returned before the import was interrupted; empty for
+     *     a table that is not claimed yet
+     * @param onRejected gets a write that the table cannot apply, and the reason. If it returns normally, the write is
+     *     skipped
+     */
+    FollowedTable(AittaTable table, String run, List<Partition> known, BiConsumer<Write, String> onRejected) {
+        this.table = table;
+        this.run = run;
+        this.onRejected = onRejected;
+        partitions.put(0, new Partition(SlotRange.ALL, new TreeMap<>()));
+        known.forEach(partition -> partitions.put(partition.slots.first(), partition));
+    }
+
+    String name() {
+        return table.name();
+    }
+
+    List<Partition> partitions() {
+        return List.copyOf(partitions.values());
+    }
+
+    // ---- the state of the partitions ----------------------------------------------------------------------------
+
+    /** Returns the replication state of each partition that follows a Redis server, in this import or in another. */
+    List<Following> following() {
+        var states = new ArrayList<Following>();
+        forEachPartition(SlotRange.ALL, slot -> status(slot).ifPresent(states::add));
+        return states;
+    }
+
+    private Optional<Following> status(int slot) {
+        var status = follow(slot, "STATUS").getElementsList();
+        if (status.isEmpty()) {
+            return Optional.empty();
+        }
+        var state = Following.newBuilder().setRunBytes(status.get(0).getText());
+        status.stream().skip(1).forEach(position -> state.addPositions(position.getInteger()));
+        return Optional.of(state.build());
+    }
+
+    /**
+     * Refreshes the partitions within a range of slots, and passes the first slot of each partition to an action. A
+     * partition's slots are read after the action, so the action also reaches a child that is split off meanwhile.
+     */
+    private void forEachPartition(SlotRange range, Consumer<Integer> action) {
+        for (int slot = range.first(); slot <= range.last(); ) {
+            action.accept(slot);
+            var slots = new SlotRange(
+                    slot, (int) follow(slot, "SLOTS").getElements(1).getInteger());
+            var parent = partitions.floorEntry(slot).getValue();
+            if (!parent.slots.contains(slots)) {
+                // Partitions are never merged, so this is another table with the same name.
+                throw lost();
+            }
+            partitions.put(slot, new Partition(slots, new TreeMap<>(parent.confirmed)));
+            if (slots.last() < parent.slots.last()) {
+                var rest = new SlotRange(slots.last() + 1, parent.slots.last());
+                partitions.put(rest.first(), new Partition(rest, new TreeMap<>(parent.confirmed)));
+            }
+            slot = slots.last() + 1;
+        }
+    }
+
+    private RedisReply follow(int slot, Object... arguments) {
+        return table.execute(Element.of("FOLLOW")
+                        .and(Element.of(arguments).items())
+                        .and(Element.of("KEY", keyIn(slot)).items())
+                        .items())
+                .await();
+    }
+
+    /**
+     * Returns some key that hashes to the slot, by which a command can be routed to the slot's partition. The search
+     * takes a few milliseconds, so the result is cached.
+     */
+    private ByteString keyIn(int slot) {
+        return keysBySlot.computeIfAbsent(slot, missing -> {
+            for (int number = 0; ; number++) {
+                var key = ByteString.copyFromUtf8(Integer.toString(number));
+                if (KeyHash.slotOf(key.toByteArray()) == slot) {
+                    return key;
+                }
+            }
+        });
+    }
+
+    /**
+     * Makes the table follow this run of the import, and fails if the table has other data. The only data that it
+     * deletes is the incomplete snapshot of an earlier run, because applications may have switched over to any other
+     * content.
+     */
+    void claim() {
+        var before = following();
+        if (before.stream().noneMatch(state -> state.getRun().equals(run))) {
+            boolean hasSnapshot = before.stream()
+                    .flatMap(state -> state.getPositionsList().stream())
+                    .anyMatch(position -> position >= 0);
+            if (hasSnapshot || before.size() < partitions.size() && hasKeys()) {
+                throw new TransferFailure("table '" + name() + "' is not empty; "
+                        + (hasSnapshot ? "continue its import with --resume and its progress file, or " : "")
+                        + "delete its keys with 'aitta -t " + name() + " flush'");
+            }
+            // Flush even a table that looks empty: it may have expired keys, which REPLAY would see.
+            table.flush().await();
+        }
+        forEachPartition(SlotRange.ALL, slot -> {
+            follow(slot, "START", run, Follower.START);
+            status(slot).filter(state -> state.getRun().equals(run)).orElseThrow(this::lost);
+        });
+    }
+
+    private boolean hasKeys() {
+        var page = new ScanPage(List.of(), ByteString.EMPTY);
+        do {
+            page = table.scanPage(KeyRange.all(), ScanOptions.DEFAULT.keysOnly(), page.cursor())
+                    .await();
+        } while (page.entries().isEmpty() && !page.isLast());
+        return !page.entries().isEmpty();
+    }
+
+    /** Makes the table an ordinary table again, if it follows this run of the import. */
+    void release() {
+        forEachPartition(SlotRange.ALL, slot -> follow(slot, "STOP", run));
+    }
+
+    /** Makes the table an ordinary table again, whichever run of an import it follows. */
+    void releaseFromAnyRun() {
+        forEachPartition(SlotRange.ALL, slot -> follow(slot, "STOP"));
+    }
+
+    // ---- writes -------------------------------------------------------------------------------------------------
+
+    void add(int source, Write write) {
+        waiting.computeIfAbsent(source, first -> new ArrayList<>()).add(write);
+    }
+
+    /**
+     * Sends the waiting writes, as one operation for each source and partition. All writes that were sent before must
+     * have completed.
+     */
+    void send(WriteWindow<RedisReply> window) {
+        var bySource = waiting;
+        waiting = new TreeMap<>();
+        bySource.forEach((source, writes) -> send(window, source, SlotRange.ALL, writes));
+    }
+
+    /** Groups writes by the partitions within {@code range} that they affect, and sends each group. */
+    private void send(WriteWindow<RedisReply> window, int source, SlotRange range, List<Write> writes) {
+        var byPartition = new LinkedHashMap<SlotRange, List<Write>>();
+        for (Write write : writes) {
+            for (Command command : write.commands) {
+                var receivers = command.slot == ALL_SLOTS
+                        ? within(range)
+                        : List.of(partitions.floorEntry(command.slot).getValue());
+                for (Partition partition : receivers) {
+                    var parts = byPartition.computeIfAbsent(partition.slots, first -> new ArrayList<>());
+                    if (parts.isEmpty() || parts.get(parts.size() - 1).position != write.position) {
+                        parts.add(new Write(write.position, new ArrayList<>()));
+                    }
+                    parts.get(parts.size() - 1).commands.add(command);
+                }
+            }
+        }
+        byPartition.forEach((slots, parts) -> sendToPartition(window, source, slots, parts));
+    }
+
+    private Collection<Partition> within(SlotRange range) {
+        return partitions.subMap(range.first(), true, range.last(), true).values();
+    }
+
+    private void sendToPartition(WriteWindow<RedisReply> window, int source, SlotRange slots, List<Write> writes) {
+        var command = replay(source, slots, writes);
+        window.add(new Element(command).bytes(), () -> RowWriter.execute(table, command), (reply, failure) -> {
+            if (failure == null && reply.getInteger() == ReplayCommand.NOT_FOLLOWING) {
+                throw lost();
+            } else if (failure == null && reply.getInteger() == ReplayCommand.OTHER_SLOTS) {
+                forEachPartition(slots, slot -> {});
+                sendInTurn(source, slots, List.of(writes));
+            } else if (failure == null) {
+                long last = writes.get(writes.size() - 1).position;
+                within(slots).forEach(partition -> partition.confirmed.merge(source, last, Math::max));
+            } else if (!RowWriter.BAD_KEY.contains(failure.reason())) {
+                throw failure;
+            } else if (writes.size() == 1) {
+                onRejected.accept(writes.get(0), failure.getMessage());
+            } else {
+                // Bisect to find the write that is at fault. If the writes only exceed a limit together, the halves
+                // succeed.
+                int half = writes.size() / 2;
+                sendInTurn(source, slots, List.of(writes.subList(0, half), writes.subList(half, writes.size())));
+            }
+        });
+    }
+
+    /** Sends each batch when the one before has been applied. */
+    private void sendInTurn(int source, SlotRange slots, List<List<Write>> batches) {
+        var window = new WriteWindow<RedisReply>(1, Pump.TRIES);
+        for (var batch : batches) {
+            send(window, source, slots, batch);
+            window.settle();
+        }
+    }
+
+    private List<ByteString> replay(int source, SlotRange slots, List<Write> writes) {
+        long after = partitions.get(slots.first()).confirmedFor(source);
+        var arguments = new ArrayList<>(
+                Element.of("REPLAY", run, "FROM", source, keyIn(slots.first()), slots.first(), slots.last(), after)
+                        .items());
+        for (Write write : writes) {
+            var position = ByteString.copyFromUtf8(Long.toString(write.position));
+            for (var command : write.commands) {
+                arguments.add(position);
+                arguments.add(ByteString.copyFromUtf8(Integer.toString(command.words.size())));
+                arguments.addAll(command.words);
+            }
+        }
+        return arguments;
+    }
+
+    private TransferFailure lost() {
+        return new TransferFailure("table '" + name()
+                + "' no longer follows this import, because of --finish, --detach, FOLLOW STOP, a flush, a restore,"
+                + " another import, or the upgrade from release 0.1.0" + RedisFollower.START_AGAIN);
+    }
+}

@@ -1,0 +1,271 @@
+package io.aitta.transfer.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.stream.StreamEdits;
+import io.aitta.kv.types.Chunks;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.ElementCodec;
+import io.aitta.kv.types.HashValue;
+import io.aitta.kv.types.RedisEdits;
+import io.aitta.proto.v1.BackupEvents;
+import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.ValueType;
+import io.aitta.transfer.Checkpoint;
+import io.aitta.transfer.Pump;
+import io.aitta.transfer.Row;
+import io.aitta.transfer.RowSplitter;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.function.Consumer;
+
+/**
+ * The keys in one snapshot of a partition, or one key, as {@code ReadPartition} sends them. The events are buffered in
+ * a temporary file, because the rows of all large collections arrive before the keys that tell their types. This also
+ * means that a slow Redis does not keep the node's snapshot open. Not thread-safe.
+ */
+final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseable {
+    /**
+     * The key that a row belongs to.
+     *
+     * @param expiresAtMillis when the key expires, in Unix milliseconds, which may be in the past; 0 if it never
+     *     expires
+     */
+    record Key(ByteString name, long expiresAtMillis) {}
+
+    private final FileChannel file;
+    private long size;
+
+    /** The position in the file of the first record that has a key; -1 if there is none. */
+    private long keysPosition = -1;
+
+    PartitionRows() throws IOException {
+        file = FileChannel.open(
+                Files.createTempFile("aitta-", ".export"),
+                StandardOpenOption.READ,
+                StandardOpenOption.WRITE,
+                StandardOpenOption.DELETE_ON_CLOSE);
+    }
+
+    /** Forgets the snapshot, and frees its disk space. */
+    void clear() throws IOException {
+        file.truncate(0);
+        size = 0;
+        keysPosition = -1;
+    }
+
+    void add(BackupEvents events) throws IOException {
+        if (keysPosition < 0 && !events.getEventsList().stream().allMatch(PartitionRows::isOfLargeValue)) {
+            keysPosition = size;
+        }
+        byte[] bytes = events.toByteArray();
+        var record = ByteBuffer.allocate(Integer.BYTES + bytes.length)
+                .putInt(bytes.length)
+                .put(bytes)
+                .flip();
+        while (record.hasRemaining()) {
+            size += file.write(record, size);
+        }
+    }
+
+    boolean isEmpty() {
+        return keysPosition < 0;
+    }
+
+    /**
+     * Whether an event has rows of a large collection or string, which precede all keys. Such an event has no type. The
+     * rows of a packed collection, in contrast, have its type, and directly precede its key.
+     */
+    private static boolean isOfLargeValue(Event event) {
+        return event.getKind() == Event.Kind.KIND_FIELDS_CHANGED && event.getType() == ValueType.VALUE_TYPE_UNSPECIFIED;
+    }
+
+    @Override
+    public void read(Checkpoint.State from, Pump<Key> pump) throws IOException {
+        var largeValues = new Cursor(0);
+        var keys = new Cursor(isEmpty() ? size : keysPosition);
+        while (keys.event() != null && isOfLargeValue(keys.event())) {
+            keys.skipEvent();
+        }
+        while (keys.event() != null) {
+            var name = keys.event().getKey();
+            boolean isPacked = keys.event().getKind() == Event.Kind.KIND_FIELDS_CHANGED;
+            var rows = (isPacked ? keys : largeValues).copy();
+            while (keys.hasRowsOf(name)) {
+                keys.skipEvent();
+            }
+            var header = keys.event();
+            keys.skipEvent();
+            var key = new Key(name, RedisEdits.expiresAtMillis(header));
+            if (header.getKind() == Event.Kind.KIND_SET) {
+                pump.write(key, new Row(name, header.getValue(), OptionalLong.empty()));
+            } else {
+                decode(header, rows, row -> pump.write(key, row));
+                largeValues = isPacked ? largeValues : rows;
+            }
+        }
+        if (largeValues.event() != null && isOfLargeValue(largeValues.event())) {
+            throw new TransferFailure("the table has rows of a collection without its key; see 'aitta check'");
+        }
+    }
+
+    /**
+     * Decodes a collection or a chunked string from its header and its stored rows. Moves the cursor past these rows.
+     */
+    private static void decode(Event header, Cursor rows, Consumer<Row> out) throws IOException {
+        var key = header.getKey();
+        if (header.getType() == ValueType.VALUE_TYPE_STRING) {
+            var string = new Chunks.Assembler(0, Chunks.lengthIn(header.getValue()));
+            for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
+                string.add(row.getName(), row.getValue());
+            }
+            out.accept(new Row(key, string.bytes(), OptionalLong.empty()));
+            return;
+        }
+        var codec = new ElementCodec(header.getType());
+        var parts = new RowSplitter(key, header.getType(), OptionalLong.empty(), out);
+        if (header.getType() == ValueType.VALUE_TYPE_STREAM) {
+            decodeStream(header, rows, parts);
+        } else if (header.getType() == ValueType.VALUE_TYPE_HASH
+                && !header.getValue().isEmpty()) {
+            decodeExpiringFields(key, rows, parts);
+        } else {
+            for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
+                codec.decode(row.getName(), row.getValue()).ifPresent(parts::add);
+            }
+        }
+        codec.decodeMetadata(header.getValue()).ifPresent(parts::add);
+        parts.flush();
+    }
+
+    /**
+     * Decodes a stream. It reads the rows twice, because Redis needs the consumer groups before the entries. Only the
+     * groups are kept in memory.
+     */
+    private static void decodeStream(Event header, Cursor rows, RowSplitter parts) throws IOException {
+        var key = header.getKey();
+        var codec = new ElementCodec(header.getType());
+        var others = new ArrayList<Element>();
+        var ahead = rows.copy();
+        for (var row = ahead.nextRow(key); row != null; row = ahead.nextRow(key)) {
+            codec.decode(row.getName(), row.getValue())
+                    .filter(element -> !isEntry(element))
+                    .ifPresent(others::add);
+        }
+        parts.add(StreamEdits.withoutEntries(
+                others, codec.decodeMetadata(header.getValue()).orElseThrow()));
+        parts.flush();
+        for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
+            codec.decode(row.getName(), row.getValue())
+                    .filter(PartitionRows::isEntry)
+                    .ifPresent(parts::add);
+        }
+    }
+
+    private static boolean isEntry(Element element) {
+        return element.text(0).equals("entry");
+    }
+
+    /**
+     * Decodes a hash whose fields may expire. The expiry times are stored after all values, so a second cursor reads
+     * them alongside the values.
+     */
+    private static void decodeExpiringFields(ByteString key, Cursor rows, RowSplitter parts) throws IOException {
+        var codec = new ElementCodec(ValueType.VALUE_TYPE_HASH);
+        var times = rows.copy();
+        var time = times.nextRow(key);
+        while (time != null && !HashValue.isTimeRow(time.getName())) {
+            time = times.nextRow(key);
+        }
+        for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
+            if (time != null
+                    && time.getName().equals(HashValue.timeRowOf(row.getName()).orElse(null))) {
+                codec.decode(time.getName(), time.getValue());
+                time = times.nextRow(key);
+            }
+            codec.decode(row.getName(), row.getValue()).ifPresent(parts::add);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        file.close();
+    }
+
+    /**
+     * A position among the events in the file, and among the rows of an event. A cursor holds one record of the file in
+     * memory.
+     */
+    private final class Cursor {
+        /** The position in the file of the next record. */
+        private long position;
+
+        private List<Event> events = List.of();
+        private int eventIndex;
+        private int rowIndex;
+
+        Cursor(long position) {
+            this.position = position;
+        }
+
+        Cursor copy() {
+            var copy = new Cursor(position);
+            copy.events = events;
+            copy.eventIndex = eventIndex;
+            copy.rowIndex = rowIndex;
+            return copy;
+        }
+
+        /** The current event; null after the last. */
+        Event event() throws IOException {
+            while (eventIndex == events.size() && position < size) {
+                events = BackupEvents.parseFrom(take(take(Integer.BYTES).getInt()))
+                        .getEventsList();
+                eventIndex = 0;
+            }
+            return eventIndex < events.size() ? events.get(eventIndex) : null;
+        }
+
+        /** Moves to the next event. There must be a current event. */
+        void skipEvent() {
+            eventIndex++;
+            rowIndex = 0;
+        }
+
+        boolean hasRowsOf(ByteString key) throws IOException {
+            var event = event();
+            return event != null
+                    && event.getKind() == Event.Kind.KIND_FIELDS_CHANGED
+                    && event.getKey().equals(key);
+        }
+
+        /** Returns the next row, and moves past it; null if the next row does not belong to this key. */
+        HashField nextRow(ByteString key) throws IOException {
+            while (hasRowsOf(key)) {
+                if (rowIndex < event().getFieldsCount()) {
+                    return event().getFields(rowIndex++);
+                }
+                skipEvent();
+            }
+            return null;
+        }
+
+        private ByteBuffer take(int count) throws IOException {
+            var bytes = ByteBuffer.allocate(count);
+            while (bytes.hasRemaining()) {
+                if (file.read(bytes, position + bytes.position()) < 0) {
+                    throw new EOFException("the temporary file of the export is truncated");
+                }
+            }
+            position += count;
+            return bytes.flip();
+        }
+    }
+}

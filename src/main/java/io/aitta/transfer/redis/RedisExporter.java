@@ -1,0 +1,550 @@
+package io.aitta.transfer.redis;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
+import io.aitta.client.AittaClient;
+import io.aitta.client.AittaException;
+import io.aitta.client.AittaException.Rejected;
+import io.aitta.client.AittaException.Unavailable;
+import io.aitta.client.PartitionStream;
+import io.aitta.common.Feature;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotMap;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.types.RedisEdit;
+import io.aitta.kv.types.RedisEdits;
+import io.aitta.proto.v1.BackupBegin;
+import io.aitta.proto.v1.BackupEnd;
+import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.ReadPartitionRequest;
+import io.aitta.proto.v1.Topology;
+import io.aitta.transfer.Checkpoint;
+import io.aitta.transfer.Pump;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
+
+/**
+ * Copies a table into a database of Redis, and keeps it up to date. Each partition is copied from one snapshot. Then, in
+ * rounds, the entries of its binlog after that snapshot are translated into commands ({@link RedisEdits}).
+ *
+ * <p>A key becomes <em>outdated</em> if one of its changes cannot be translated into a command, or if Redis has expired
+ * the key before a change that extends its time to live. Such a key is copied again, as of a later log index, and the
+ * next round leaves out its changes up to that index. Only after that round does the key count as up to date. So all
+ * state that must survive a failure is in Redis ({@link RedisDatabase}), and after any failure the exporter connects
+ * again and continues from that state.
+ *
+ * <p>Only {@link #stop} may be called from other threads.
+ */
+public final class RedisExporter {
+    /**
+     * The minimum time from the start of one round to the next. Each round reads every partition once, even an idle
+     * partition.
+     */
+    private static final Duration MIN_ROUND = Duration.ofMillis(100);
+
+    private static final Duration RETRY_PAUSE = Duration.ofSeconds(1);
+    private static final int RETRIES = 60;
+
+    /** The time after which a read from a silent node is aborted. */
+    private static final Duration SILENCE = Duration.ofSeconds(10);
+
+    /** How long no client must have written to the table before {@code --finish} ends the export. */
+    private static final Duration QUIET = Duration.ofSeconds(1);
+
+    private static final int OUTDATED_KEYS_PER_ROUND = 4_096;
+    private static final int KEYS_READ_AT_ONCE = 16;
+
+    /** The rejections after which another attempt may succeed: a snapshot was lost, or a split is in progress. */
+    private static final Set<ErrorReason> TEMPORARY =
+            Set.of(ErrorReason.SCAN_EXPIRED, ErrorReason.TOKEN_EXPIRED, ErrorReason.BAD_PARTITIONS);
+
+    public enum Mode {
+        /** Ends when all partitions are copied. */
+        COPY,
+        /** Ends when it is stopped. */
+        FOLLOW,
+        /** Continues a {@link #FOLLOW}, and ends when the table's writers have stopped. */
+        FINISH
+    }
+
+    /** Receives reports, on the exporter's thread. */
+    public interface Listener {
+        /** Reports the progress of a copy. The numbers are those of {@link Result}. */
+        void copied(long rows, long bytes);
+
+        /** @param lag says how far Redis is behind the table */
+        void followed(long rows, String lag);
+
+        void warn(String sentence);
+    }
+
+    /**
+     * @param rows the number of keys and changes that were written, including those before the export was resumed
+     * @param bytes the approximate size of the keys and changes that were written since the export was started or last
+     *     resumed
+     */
+    public record Result(long rows, long bytes, boolean complete) {}
+
+    private final AittaClient client;
+    private final String table;
+    private final Duration deadline;
+    private final RedisAddress address;
+    private final Listener listener;
+
+    /** The outdated keys that were copied before the current round, with the log index of the copy. */
+    private final Map<ByteString, Long> copiedAt = new HashMap<>();
+
+    // These three belong to the current connection to Redis. The state is null until the first connection has
+    // succeeded.
+    private RedisDatabase redis;
+    private PartitionRows snapshot;
+    private ExportState state;
+
+    private long bytes;
+    private int retries;
+
+    /** The {@link System#nanoTime} at which a change other than an expiry was last read from the table. */
+    private long writtenNanos;
+
+    /** The {@link System#nanoTime} up to which Redis has all changes. */
+    private long reachedNanos = System.nanoTime();
+
+    private volatile boolean stopped;
+
+    /** @param deadline the deadline of each request for the topology */
+    public RedisExporter(AittaClient client, String table, Duration deadline, RedisAddress address, Listener listener) {
+        this.client = client;
+        this.table = table;
+        this.deadline = deadline;
+        this.address = address;
+        this.listener = listener;
+    }
+
+    /** Stops after the current batch. */
+    public void stop() {
+        stopped = true;
+    }
+
+    /**
+     * @param resume whether to continue an export that the database has; implied by {@link Mode#FINISH}
+     * @throws IOException if Redis or the temporary file fails for about a minute, or at the start
+     * @throws AittaException if the cluster fails for about a minute or at the start, or rejects a request for good
+     * @throws TransferFailure if the export cannot continue for any other reason
+     */
+    public Result run(Mode mode, boolean resume) throws IOException {
+        try {
+            while (true) {
+                try (var database = new RedisDatabase(address);
+                        var rows = new PartitionRows()) {
+                    redis = database;
+                    snapshot = rows;
+                    begin(mode, resume);
+                    export(mode);
+                    return new Result(state.rows(), bytes, true);
+                } catch (IOException | AittaException e) {
+                    if (state == null || !isTemporary(e) || ++retries > RETRIES) {
+                        throw e;
+                    }
+                    listener.warn((e instanceof IOException ? address + ": " : "") + e.getMessage() + "; trying again");
+                    pause(RETRY_PAUSE);
+                }
+            }
+        } catch (CancellationException stop) {
+            return new Result(state.rows(), bytes, false);
+        }
+    }
+
+    private static boolean isTemporary(Exception failure) {
+        return !(failure instanceof Rejected rejected)
+                || rejected.kind() == Rejected.Kind.EXHAUSTED
+                || TEMPORARY.contains(rejected.reason());
+    }
+
+    // ---- the start and the end ----------------------------------------------------------------------------------
+
+    private void begin(Mode mode, boolean resume) throws IOException {
+        var start = start(mode);
+        var stored = redis.open();
+        if (stored.isPresent()) {
+            requireResumable(stored.get(), start, resume || mode == Mode.FINISH || state != null);
+        } else if (state != null) {
+            throw new TransferFailure(address + " has lost the export's keys in a restart, a failover or a flush"
+                    + RedisDatabase.START_AGAIN);
+        } else if (mode == Mode.FINISH) {
+            throw new TransferFailure(address + " has no export to finish; start one with --follow");
+        } else if (!redis.isEmpty()) {
+            throw new TransferFailure(address + " is not empty; give another database, as in redis://host/1, or delete"
+                    + " its keys with FLUSHDB once no 'import --follow' reads from it");
+        }
+        var next = stored.orElse(start).inSession(UUID.randomUUID().toString());
+        redis.commit(next);
+        state = next;
+        copiedAt.clear();
+        writtenNanos = System.nanoTime();
+        if (stored.isPresent() && !state.hasAllSlots()) {
+            // An interrupted copy may have left some keys of the next partition in Redis. Delete them.
+            redis.deleteAll(key -> KeyHash.slotOf(key.toByteArray()) >= state.nextSlot());
+        }
+    }
+
+    private ExportState start(Mode mode) {
+        var topology = topology();
+        if (!Feature.EXPORT_TO_REDIS.isEnabledAt(topology.getClusterVersion())) {
+            throw new TransferFailure(Feature.EXPORT_TO_REDIS.notEnabled("an export to Redis"));
+        }
+        long epoch = topology.getTablesList().stream()
+                .filter(one -> one.getName().equals(table))
+                .findAny()
+                .orElseThrow(this::noTable)
+                .getCreatedEpoch();
+        return new ExportState(topology.getClusterId(), table, epoch, "", mode != Mode.COPY, 0, Map.of(), 0);
+    }
+
+    private void requireResumable(ExportState stored, ExportState start, boolean resumes) {
+        if (!stored.table().equals(table)) {
+            throw new TransferFailure(address + " has an export of table '" + stored.table()
+                    + "'; give that table with --table, or another database");
+        } else if (!stored.clusterId().equals(start.clusterId()) || stored.tableEpoch() != start.tableEpoch()) {
+            throw new TransferFailure(address + " has an export from another cluster, or from an earlier table '"
+                    + table + "'" + RedisDatabase.START_AGAIN);
+        } else if (!resumes || stored.follows() != start.follows()) {
+            throw new TransferFailure(address + " has an export that is not finished; continue it with "
+                    + (stored.follows() ? "'--follow --resume' or --finish" : "--resume, and without --follow"));
+        }
+    }
+
+    private void export(Mode mode) throws IOException {
+        while (!state.hasAllSlots()) {
+            copyNextPartition();
+            if (state.follows()) {
+                // Follow the partitions copied so far, so that their binlogs need not reach back to the start of the
+                // copy.
+                followAll();
+            }
+            retries = 0;
+        }
+        while (true) {
+            long roundNanos = System.nanoTime();
+            long rowsBefore = state.rows();
+            copyOutdatedKeys();
+            if (state.follows()) {
+                followAll();
+            }
+            redis.markUpToDate(copiedAt.keySet());
+            copiedAt.clear();
+            long outdated = redis.outdatedCount();
+            retries = 0;
+            boolean isQuiet = roundNanos - writtenNanos >= QUIET.toNanos();
+            if (outdated == 0 && (mode == Mode.COPY || mode == Mode.FINISH && isQuiet)) {
+                redis.release();
+                return;
+            }
+            redis.checkState();
+            reachedNanos = roundNanos;
+            boolean isIdle = state.rows() == rowsBefore && outdated == 0;
+            listener.followed(
+                    state.rows(),
+                    (isIdle ? "lag 0" : lag())
+                            + (outdated == 0 ? "" : ", " + outdated + " keys to copy again")
+                            + (mode == Mode.FINISH ? "  waiting for the writers to stop" : ""));
+            pause(MIN_ROUND.minusNanos(System.nanoTime() - roundNanos));
+        }
+    }
+
+    private String lag() {
+        return String.format(Locale.ROOT, "lag %.1f s", (System.nanoTime() - reachedNanos) / 1e9);
+    }
+
+    // ---- copies -------------------------------------------------------------------------------------------------
+
+    /**
+     * Copies the partition that begins at the next slot. A key that Redis rejects only becomes outdated here. It is
+     * reported when it is copied again, so that a resumed run continues with that key.
+     */
+    private void copyNextPartition() throws IOException {
+        int partition = partitions().stream()
+                .filter(one -> one.getFirstSlot() == state.nextSlot())
+                .findAny()
+                .orElseThrow(
+                        () -> new Unavailable(ErrorReason.WRONG_PARTITION, "the topology does not show a split yet"))
+                .getPartition();
+        BackupEnd end;
+        try (var stream = client.readPartition(request(partition).build())) {
+            end = receiveSnapshot(stream);
+        }
+        var next = state.afterCopy(partition, end, writeSnapshot((key, reason) -> {}));
+        snapshot.clear();
+        redis.commit(next);
+        state = next;
+    }
+
+    private void copyOutdatedKeys() throws IOException {
+        var keys = redis.outdatedKeys(OUTDATED_KEYS_PER_ROUND);
+        if (keys.isEmpty()) {
+            return;
+        }
+        var owners = new SlotMap(partitions().stream()
+                .collect(Collectors.toMap(
+                        Partition::getPartition, one -> new SlotRange(one.getFirstSlot(), one.getLastSlot()))));
+        var rejected = new HashMap<ByteString, String>();
+        for (var some : Lists.partition(keys, KEYS_READ_AT_ONCE)) {
+            var streams = some.stream()
+                    .map(key -> client.readPartition(request(owners.partitionOf(key.toByteArray()))
+                            .setKey(key)
+                            .build()))
+                    .toList();
+            try {
+                for (int i = 0; i < some.size(); i++) {
+                    copyKey(some.get(i), streams.get(i), i > 0, rejected);
+                }
+            } finally {
+                streams.forEach(PartitionStream::close);
+            }
+        }
+        redis.flush().forEach(rejected::putIfAbsent);
+        if (!rejected.isEmpty()) {
+            var first = rejected.entrySet().iterator().next();
+            throw new TransferFailure(address + " cannot store the key '" + TextFormat.escapeBytes(first.getKey())
+                    + "' (" + first.getValue() + "). Use a newer server, or delete or change the key in the table;"
+                    + " --resume continues from here");
+        }
+    }
+
+    /** @param hasWaited whether the stream was opened before other keys were copied, so that it may have expired */
+    private void copyKey(ByteString key, PartitionStream stream, boolean hasWaited, Map<ByteString, String> rejected)
+            throws IOException {
+        BackupEnd end;
+        try {
+            end = receiveSnapshot(stream);
+        } catch (AittaException e) {
+            if (hasWaited && e.reason() == ErrorReason.SCAN_EXPIRED) {
+                // The key stays outdated until a later round.
+                return;
+            }
+            throw e;
+        }
+        if (!new SlotRange(end.getFirstSlot(), end.getLastSlot()).contains(KeyHash.slotOf(key.toByteArray()))) {
+            // A split has just moved the key to another partition. It stays outdated until a later round.
+            return;
+        }
+        if (!RedisDatabase.isReserved(key)) {
+            redis.add(RedisEdit.delete(key));
+            writeSnapshot(rejected::putIfAbsent);
+        } else if (!snapshot.isEmpty()) {
+            throw new TransferFailure("the table has the key '" + key.toStringUtf8() + "', which the export needs for"
+                    + " its own state in Redis; rename or delete the key, and continue with --resume");
+        }
+        copiedAt.put(key, end.getPosition().getIndex());
+    }
+
+    private BackupEnd receiveSnapshot(PartitionStream stream) throws IOException {
+        snapshot.clear();
+        beginOf(stream);
+        var record = next(stream);
+        for (; !record.hasEnd(); record = next(stream)) {
+            snapshot.add(record.getEvents());
+        }
+        return record.getEnd();
+    }
+
+    /**
+     * Writes the buffered snapshot to Redis, and returns the number of its keys. The last rows stay in the pending
+     * batch, which the caller must apply.
+     *
+     * @param onRejected gets each key that Redis has rejected, with the reason
+     */
+    private long writeSnapshot(BiConsumer<ByteString, String> onRejected) throws IOException {
+        Pump.Sink<PartitionRows.Key> sink = (key, row) -> {
+            var commands = RedisEdits.load(key.name(), row.type(), row.elements());
+            redis.add(new RedisEdit(key.name(), key.expiresAtMillis(), Optional.of(commands)));
+            try {
+                if (redis.isBatchFull()) {
+                    redis.flush().forEach(onRejected);
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            return CompletableFuture.completedStage(true);
+        };
+        var pump = new Pump<PartitionRows.Key>(sink, Checkpoint.none(), failure -> false, totals -> {
+            checkStopped();
+            if (!state.hasAllSlots()) {
+                listener.copied(state.rows() + totals.rows(), bytes + totals.bytes());
+            }
+        });
+        pump.run(snapshot);
+        bytes += pump.totals().bytes();
+        return pump.totals().rows();
+    }
+
+    // ---- changes ------------------------------------------------------------------------------------------------
+
+    /**
+     * Applies all changes that were written before this call, in the partitions that have been copied and in any
+     * children that were split off them.
+     */
+    private void followAll() throws IOException {
+        var partitions = new ArrayDeque<>(state.positions().keySet());
+        while (!partitions.isEmpty()) {
+            int partition = partitions.remove();
+            long untilIndex = 0;
+            BackupEnd end;
+            do {
+                end = followSome(partition, untilIndex);
+                partitions.addAll(end.getSplitsMap().keySet());
+                untilIndex = untilIndex == 0 ? end.getPosition().getIndex() : untilIndex;
+                if (end.hasLastIndex() && state.hasAllSlots()) {
+                    listener.followed(state.rows(), lag());
+                }
+            } while (state.positionOf(partition).getIndex() < untilIndex);
+        }
+    }
+
+    /** Applies the next batch of a partition's changes, which consists of whole log entries. */
+    private BackupEnd followSome(int partition, long untilIndex) throws IOException {
+        var request = request(partition)
+                .setAfter(state.positionOf(partition))
+                .setUntilIndex(untilIndex)
+                .setMaxBytes(RedisDatabase.BATCH_BYTES)
+                .setWithCommands(true);
+        var changes = new ArrayList<Event>();
+        BackupRecord record;
+        try (var stream = client.readPartition(request.build())) {
+            if (beginOf(stream).getWhole()) {
+                throw new TransferFailure("partition " + partition + " no longer has the changes that Redis lacks,"
+                        + " because its binlog is too short (aitta.replication.retention-size) or it went through a"
+                        + " forced recovery" + RedisDatabase.START_AGAIN);
+            }
+            for (record = next(stream); !record.hasEnd(); record = next(stream)) {
+                changes.addAll(record.getEvents().getEventsList());
+                bytes += record.getEvents().getSerializedSize();
+            }
+        }
+        var next = state.afterChanges(partition, record.getEnd(), changes.size());
+        if (!next.equals(state)) {
+            if (!changes.stream().allMatch(RedisExporter::isExpiry)) {
+                writtenNanos = System.nanoTime();
+            }
+            RedisEdits.of(deleteRanges(changes)).forEach(redis::add);
+            redis.commit(next).keySet().forEach(copiedAt::remove);
+            state = next;
+        }
+        return record.getEnd();
+    }
+
+    private static boolean isExpiry(Event change) {
+        return change.getKind() == Event.Kind.KIND_EXPIRED
+                || change.getCommand().equals("hexpired");
+    }
+
+    /**
+     * Applies the range deletions among the changes, and returns the other changes that still matter. A range deletion
+     * takes many requests, so it cannot be part of the atomic batch, and is applied before it. This is safe because a
+     * deletion is idempotent, and because earlier changes of the deleted keys are left out of the result.
+     */
+    private List<Event> deleteRanges(List<Event> changes) throws IOException {
+        var deletions = new ArrayList<Event>();
+        var others = new ArrayList<Event>();
+        for (Event change : Lists.reverse(changes)) {
+            if (change.getKind() == Event.Kind.KIND_RANGE_DELETED) {
+                deletions.add(change);
+            } else if (!isInCopy(change, change.getKey()) && !isDeleted(change.getKey(), deletions)) {
+                others.add(change);
+            }
+        }
+        if (!deletions.isEmpty()) {
+            redis.deleteAll(key -> isDeleted(key, deletions));
+        }
+        return Lists.reverse(others);
+    }
+
+    private boolean isDeleted(ByteString key, List<Event> deletions) {
+        return deletions.stream()
+                .anyMatch(range -> new KeySpan(range.getKey(), range.getTo()).contains(key)
+                        && new SlotRange(range.getFirstSlot(), range.getLastSlot())
+                                .contains(KeyHash.slotOf(key.toByteArray()))
+                        && !isInCopy(range, key));
+    }
+
+    /**
+     * Whether a change is already included in the new copy of an outdated key. This holds across splits too, because a
+     * child's log continues the indexes of its parent.
+     */
+    private boolean isInCopy(Event change, ByteString key) {
+        return change.getIndex() <= copiedAt.getOrDefault(key, 0L);
+    }
+
+    // ---- the cluster --------------------------------------------------------------------------------------------
+
+    private Topology topology() {
+        return client.admin()
+                .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
+                .getTopology(GetTopologyRequest.getDefaultInstance());
+    }
+
+    private List<Partition> partitions() {
+        var partitions = topology().getPartitionsList().stream()
+                .filter(partition -> partition.getTable().equals(table))
+                .toList();
+        if (partitions.isEmpty()) {
+            throw noTable();
+        }
+        return partitions;
+    }
+
+    private Rejected noTable() {
+        return new Rejected(Rejected.Kind.NOT_FOUND, ErrorReason.TABLE_NOT_FOUND, "there is no table '" + table + "'");
+    }
+
+    private ReadPartitionRequest.Builder request(int partition) {
+        return ReadPartitionRequest.newBuilder().setTable(table).setPartition(partition);
+    }
+
+    private BackupBegin beginOf(PartitionStream stream) {
+        var begin = next(stream).getBegin();
+        if (begin.getTableEpoch() != state.tableEpoch()) {
+            throw new TransferFailure(
+                    "table '" + table + "' was dropped and created again" + RedisDatabase.START_AGAIN);
+        }
+        return begin;
+    }
+
+    private BackupRecord next(PartitionStream stream) {
+        checkStopped();
+        return stream.next(SILENCE).orElseThrow();
+    }
+
+    /** Returns at once if the time is not positive. */
+    private void pause(Duration time) {
+        LockSupport.parkNanos(time.toNanos());
+        checkStopped();
+    }
+
+    private void checkStopped() {
+        if (stopped || Thread.currentThread().isInterrupted()) {
+            throw new CancellationException();
+        }
+    }
+}

@@ -1,0 +1,100 @@
+package io.aitta.transfer.redis;
+
+import com.google.common.base.Throwables;
+import com.google.protobuf.ByteString;
+import io.aitta.transfer.Checkpoint;
+import io.aitta.transfer.Pump;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import redis.clients.jedis.exceptions.JedisDataException;
+import redis.clients.jedis.exceptions.JedisException;
+
+/**
+ * The keys of a live Redis, one page of SCAN at a time. A resumed import repeats the pages that were interrupted. This
+ * duplicates no elements, because the first row of a key replaces the key. Methods throw {@link IOException} if Redis
+ * fails. Not thread-safe.
+ */
+public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseable {
+    public record Key(int database, ByteString name) {}
+
+    private final RedisAddress address;
+    private final RedisSource redis;
+    private long totalKeys;
+
+    public RedisRows(RedisAddress address) throws IOException {
+        this.address = address;
+        try {
+            redis = new RedisSource(address);
+        } catch (JedisException e) {
+            throw failure(e);
+        }
+    }
+
+    /** @param into names the table; an import can only be resumed into the same one */
+    public Checkpoint checkpoint(Path file, String into, boolean resume) throws IOException {
+        try {
+            String what = address + " " + redis.runId() + " into " + into;
+            String mismatch =
+                    "'" + file + "' is from another import, or Redis has restarted; start again without --resume";
+            var start = Checkpoint.begin(file, what);
+            var checkpoint =
+                    resume ? Checkpoint.resume(file, what, other -> mismatch).orElse(start) : start;
+            checkpoint.save();
+            return checkpoint.every(Duration.ZERO);
+        } catch (JedisException e) {
+            throw failure(e);
+        }
+    }
+
+    /** The number of keys that Redis had when the reading began. */
+    public long totalKeys() {
+        return totalKeys;
+    }
+
+    @Override
+    public void read(Checkpoint.State from, Pump<Key> pump) throws IOException {
+        try {
+            var databases = redis.databases();
+            totalKeys = databases.values().stream().mapToLong(Long::longValue).sum();
+            for (int database : databases.tailMap(from.database()).keySet()) {
+                boolean isBegun = database == from.database() && from.cursor().length > 0;
+                read(database, isBegun ? new String(from.cursor(), StandardCharsets.UTF_8) : RedisSource.START, pump);
+            }
+        } catch (JedisException e) {
+            throw failure(e);
+        }
+    }
+
+    private void read(int database, String from, Pump<Key> pump) throws IOException {
+        redis.select(database);
+        String cursor = from;
+        do {
+            var page = redis.scan(cursor);
+            for (var key : page.keys()) {
+                var origin = new Key(database, key.name());
+                try {
+                    redis.read(key, row -> pump.write(origin, row));
+                } catch (JedisDataException e) {
+                    pump.invalid(origin, e.getMessage());
+                }
+            }
+            cursor = page.cursor();
+            pump.reached(cursor.equals(RedisSource.START) ? database + 1 : database, ByteString.copyFromUtf8(cursor));
+        } while (!cursor.equals(RedisSource.START));
+    }
+
+    static IOException failure(JedisException e) {
+        return new IOException(Throwables.getRootCause(e).getMessage(), e);
+    }
+
+    @Override
+    public void close() throws IOException {
+        try {
+            redis.close();
+        } catch (JedisException e) {
+            throw failure(e);
+        }
+    }
+}

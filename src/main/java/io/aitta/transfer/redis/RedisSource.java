@@ -1,0 +1,413 @@
+package io.aitta.transfer.redis;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.rdb.Rdb;
+import io.aitta.kv.stream.IdempotentIds;
+import io.aitta.kv.stream.StreamElements;
+import io.aitta.kv.types.ArrayValue;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.ValueTypes;
+import io.aitta.transfer.Row;
+import io.aitta.transfer.RowSplitter;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import redis.clients.jedis.Connection;
+import redis.clients.jedis.exceptions.JedisDataException;
+
+/**
+ * Reads the keys of a live Redis with ordinary commands, in pages, so that neither side needs memory or time for a whole
+ * collection. Methods throw Jedis's exceptions. Not thread-safe.
+ */
+final class RedisSource implements AutoCloseable {
+    static final String START = "0";
+
+    private static final int PAGE_KEYS = 1_000;
+    private static final int PAGE_ELEMENTS = 128;
+    private static final int PREFETCHED_BYTES = 16 << 10;
+    private static final int MAX_DUMPED_BYTES = 8 << 20;
+    private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):keys=(\\d+)");
+
+    // Replies of PTTL and HPEXPIRETIME.
+    private static final long NEVER_EXPIRES = -1;
+    private static final long MISSING = -2;
+
+    /** A RESP2 reply as Jedis returns it: bytes, a number, a list, null or an error. */
+    private record Reply(Object value) {
+        List<Reply> list() {
+            return ((List<?>) value).stream().map(Reply::new).toList();
+        }
+
+        List<ByteString> strings() {
+            return list().stream().map(Reply::bytes).toList();
+        }
+
+        ByteString bytes() {
+            if (value instanceof JedisDataException error) {
+                throw error;
+            }
+            return value instanceof byte[] bytes
+                    ? ByteString.copyFrom(bytes)
+                    : ByteString.copyFromUtf8(value.toString());
+        }
+
+        String text() {
+            return bytes().toStringUtf8();
+        }
+
+        long number() {
+            return Long.parseLong(text());
+        }
+
+        /**
+         * Treats this reply as a map, and returns the value of a field; {@code absent} if the value is nil, or if this
+         * version of Redis does not have the field.
+         */
+        Reply field(String name, Object absent) {
+            return Lists.partition(list(), 2).stream()
+                    .filter(pair -> pair.get(0).text().equals(name) && pair.get(1).value != null)
+                    .map(pair -> pair.get(1))
+                    .findFirst()
+                    .orElse(new Reply(absent));
+        }
+    }
+
+    /**
+     * A key with the replies that were prefetched for it: its type, the beginning of its value if it is a string, and
+     * its time to live as of {@code readNanos}.
+     */
+    record Key(ByteString name, Reply type, Reply head, Reply millis, long readNanos) {}
+
+    /**
+     * One page of SCAN.
+     *
+     * @param cursor the cursor of the next page; {@link #START} after the last page
+     */
+    record Page(List<Key> keys, String cursor) {}
+
+    private final RedisAddress address;
+    private final Connection connection;
+
+    /** Whether the server may have hash fields that expire. False once it has turned out to be older than Redis 7.4. */
+    private boolean mayExpireFields = true;
+
+    RedisSource(RedisAddress address) throws IOException {
+        this.address = address;
+        connection = address.connect();
+    }
+
+    RedisAddress address() {
+        return address;
+    }
+
+    boolean isClusterNode() {
+        return info("cluster", "cluster_enabled").orElse("0").equals("1");
+    }
+
+    /** The reply to CLUSTER NODES. */
+    String clusterNodes() {
+        return call("CLUSTER", "NODES").text();
+    }
+
+    /** The server's run id. It changes when the server restarts, which invalidates SCAN cursors. */
+    String runId() {
+        return info("server", "run_id").orElse("");
+    }
+
+    /** Returns a numeric field of INFO replication. */
+    long replication(String field) {
+        return Long.parseLong(info("replication", field)
+                .orElseThrow(() -> new JedisDataException("INFO has no " + field + "; Redis 5 or later is needed")));
+    }
+
+    /** A number that changes when a client writes, to any database, but not when keys expire or are evicted. */
+    long writeCounter() {
+        return Long.parseLong(info("persistence", "rdb_changes_since_last_save")
+                .orElseThrow(() -> new JedisDataException("INFO has no rdb_changes_since_last_save")));
+    }
+
+    private Optional<String> info(String section, String field) {
+        return call("INFO", section)
+                .text()
+                .lines()
+                .filter(line -> line.startsWith(field + ":"))
+                .map(line -> line.substring(field.length() + 1))
+                .findFirst();
+    }
+
+    /** The number of keys in each database that the address includes. Empty databases are left out. */
+    SortedMap<Integer, Long> databases() {
+        var sizes = new TreeMap<Integer, Long>();
+        DATABASE.matcher(call("INFO", "keyspace").text())
+                .results()
+                .forEach(line -> sizes.put(Integer.valueOf(line.group(1)), Long.valueOf(line.group(2))));
+        sizes.keySet().removeIf(database -> !address.includes(database));
+        return sizes;
+    }
+
+    void select(int database) {
+        call("SELECT", database);
+    }
+
+    Page scan(String cursor) {
+        var page = call("SCAN", cursor, "COUNT", PAGE_KEYS).list();
+        var names = page.get(1).strings().stream().distinct().toList();
+        for (ByteString name : names) {
+            send("TYPE", name);
+            send("GETRANGE", name, 0, PREFETCHED_BYTES);
+            send("PTTL", name);
+        }
+        var keys = new ArrayList<Key>();
+        for (ByteString name : names) {
+            var replies = new Reply(connection.getMany(3)).list();
+            keys.add(new Key(name, replies.get(0), replies.get(1), replies.get(2), System.nanoTime()));
+        }
+        return new Page(keys, page.get(0).text());
+    }
+
+    /**
+     * Reads a key and passes its rows to {@code rows}. Does nothing if the key has been deleted or has expired since
+     * the scan.
+     *
+     * @throws JedisDataException if this key cannot be copied
+     */
+    void read(Key key, Consumer<Row> rows) {
+        long millis = key.millis.number();
+        long left = millis - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - key.readNanos);
+        String typeName = key.type.text();
+        if (typeName.equals("none") || millis != NEVER_EXPIRES && left <= 0) {
+            return;
+        }
+        var type = ValueTypes.named(typeName)
+                .orElseThrow(() -> new JedisDataException("the type " + typeName + " is not supported"));
+        var out = new RowSplitter(
+                key.name, type, millis == NEVER_EXPIRES ? OptionalLong.empty() : OptionalLong.of(left), rows);
+        switch (type) {
+            case VALUE_TYPE_HASH ->
+                scanPages("HSCAN", key.name, items -> addFields(key.name, Lists.partition(items, 2), out));
+            case VALUE_TYPE_SET -> scanElements("SSCAN", key.name, 1, out);
+            case VALUE_TYPE_SORTED_SET -> scanElements("ZSCAN", key.name, 2, out);
+            case VALUE_TYPE_LIST -> readList(key.name, out);
+            case VALUE_TYPE_STREAM -> readStream(key.name, out);
+            case VALUE_TYPE_ARRAY -> readArray(key.name, out);
+            default -> readString(key, out);
+        }
+        out.flush();
+    }
+
+    private void readString(Key key, RowSplitter out) {
+        var value = key.head;
+        if (value.bytes().size() > PREFETCHED_BYTES) {
+            long size = call("STRLEN", key.name).number();
+            if (size > SizeLimits.DEFAULT_REQUEST) {
+                throw new JedisDataException("a value of " + size + " bytes is too large");
+            }
+            value = call("GET", key.name);
+        }
+        if (value.value != null) {
+            out.add(Element.of(value.bytes()));
+        }
+    }
+
+    private void scanElements(String command, ByteString key, int width, RowSplitter out) {
+        scanPages(command, key, page -> Lists.partition(page, width).forEach(items -> out.add(new Element(items))));
+    }
+
+    private void scanPages(String command, ByteString key, Consumer<List<ByteString>> pages) {
+        String cursor = START;
+        do {
+            var page = call(command, key, cursor, "COUNT", PAGE_ELEMENTS).list();
+            pages.accept(page.get(1).strings());
+            cursor = page.get(0).text();
+        } while (!cursor.equals(START));
+    }
+
+    private void addFields(ByteString key, List<List<ByteString>> fields, RowSplitter out) {
+        var times = expiryTimes(key, Lists.transform(fields, field -> field.get(0)));
+        for (int i = 0; i < fields.size(); i++) {
+            long millis = times.get(i);
+            if (millis != MISSING) {
+                out.add(Element.field(
+                        fields.get(i).get(0), fields.get(i).get(1), millis == NEVER_EXPIRES ? 0 : millis));
+            }
+        }
+    }
+
+    private List<Long> expiryTimes(ByteString key, List<ByteString> names) {
+        if (mayExpireFields && !names.isEmpty()) {
+            var arguments = Element.of(key, "FIELDS", names.size()).and(names);
+            try {
+                return Lists.transform(
+                        call("HPEXPIRETIME", arguments.items().toArray()).list(), Reply::number);
+            } catch (JedisDataException e) {
+                if (!e.getMessage().startsWith("ERR unknown command")) {
+                    throw e;
+                }
+                mayExpireFields = false;
+            }
+        }
+        return Collections.nCopies(names.size(), NEVER_EXPIRES);
+    }
+
+    private void readList(ByteString key, RowSplitter out) {
+        for (long from = 0, found = PAGE_ELEMENTS; found == PAGE_ELEMENTS; from += found) {
+            var items = call("LRANGE", key, from, from + PAGE_ELEMENTS - 1).strings();
+            items.forEach(item -> out.add(Element.of(item)));
+            found = items.size();
+        }
+    }
+
+    private void readArray(ByteString key, RowSplitter out) {
+        String last = Long.toUnsignedString(ArrayValue.MAX_INDEX);
+        for (long from = 0, found = PAGE_ELEMENTS; found == PAGE_ELEMENTS && from != ArrayValue.MAX_INDEX + 1; ) {
+            var page = call("ARSCAN", key, Long.toUnsignedString(from), last, "LIMIT", PAGE_ELEMENTS)
+                    .list();
+            for (var pair : Lists.transform(page, Reply::list)) {
+                out.add(Element.of(pair.get(0).bytes(), pair.get(1).bytes()));
+                from = Long.parseUnsignedLong(pair.get(0).text()) + 1;
+            }
+            found = page.size();
+        }
+        var next = call("ARNEXT", key);
+        ArrayValue.nextElement(next.value == null ? ArrayValue.MAX_INDEX + 1 : Long.parseUnsignedLong(next.text()))
+                .ifPresent(out::add);
+    }
+
+    /**
+     * Reads a stream with its consumer groups. The groups' positions are read first, so that entries which Redis
+     * delivers during the copy are delivered again after the import, instead of being lost.
+     */
+    private void readStream(ByteString key, RowSplitter out) {
+        var groups = call("XINFO", "GROUPS", key).list();
+        var idempotency = readIdempotency(key);
+        forEachById(
+                from -> call("XRANGE", key, from, "+", "COUNT", PAGE_ELEMENTS),
+                entry -> out.add(Element.of("entry", entry.get(0).bytes())
+                        .and(entry.get(1).strings())));
+        var stream = call("XINFO", "STREAM", key);
+        out.add(Element.of(
+                "state",
+                stream.field("last-generated-id", "0-0").text(),
+                stream.field("entries-added", stream.field("length", 0).number())
+                        .number(),
+                stream.field("max-deleted-entry-id", "0-0").text()));
+        idempotency.forEach(out::add);
+        groups.forEach(group -> readGroup(key, group, out));
+    }
+
+    /**
+     * Reads a stream's idempotency settings and ids. Only DUMP shows the ids. DUMP blocks Redis, so a stream that has
+     * such ids must be small.
+     */
+    private List<Element> readIdempotency(ByteString key) {
+        var stream = call("XINFO", "STREAM", key);
+        if (stream.field("iids-tracked", 0).number() == 0) {
+            var settings = Element.of(
+                    "idempotency",
+                    stream.field("idmp-duration", IdempotentIds.DEFAULT_SECONDS).number(),
+                    stream.field("idmp-maxsize", IdempotentIds.DEFAULT_PER_PRODUCER)
+                            .number(),
+                    stream.field("iids-added", 0).number(),
+                    stream.field("iids-duplicates", 0).number());
+            return settings.equals(StreamElements.NO_IDEMPOTENCY) ? List.of() : List.of(settings);
+        }
+        String advice = "; import with --follow, or when the ids have expired after the producers were stopped";
+        if (call("MEMORY", "USAGE", key).number() > MAX_DUMPED_BYTES) {
+            throw new JedisDataException("the stream is too large to read its idempotent ids" + advice);
+        }
+        try {
+            return Rdb.decode(call("DUMP", key).bytes(), Integer.MAX_VALUE, bytes -> {}).elements().stream()
+                    .filter(element -> element.text(0).startsWith("idempoten"))
+                    .toList();
+        } catch (IllegalArgumentException e) {
+            throw new JedisDataException("the idempotent ids of the stream cannot be read" + advice, e);
+        }
+    }
+
+    private void readGroup(ByteString key, Reply group, RowSplitter out) {
+        var name = group.field("name", "").bytes();
+        out.add(Element.of(
+                "group",
+                name,
+                group.field("last-delivered-id", "0-0").text(),
+                group.field("entries-read", -1).number()));
+        for (Reply consumer : call("XINFO", "CONSUMERS", key, name).list()) {
+            var idle = consumer.field("idle", 0);
+            out.add(Element.of(
+                    "consumer",
+                    name,
+                    consumer.field("name", "").bytes(),
+                    ago(idle),
+                    ago(consumer.field("inactive", idle.value))));
+        }
+        forEachById(
+                from -> call("XPENDING", key, name, from, "+", PAGE_ELEMENTS),
+                // An entry that XNACK has released has no idle time. The order of released entries cannot be read.
+                entry -> out.add(
+                        entry.get(2).number() < 0
+                                ? Element.of(
+                                        "released",
+                                        name,
+                                        entry.get(0).bytes(),
+                                        entry.get(3).number(),
+                                        1)
+                                : Element.of(
+                                        "pending",
+                                        name,
+                                        entry.get(0).bytes(),
+                                        entry.get(1).bytes(),
+                                        ago(entry.get(2)),
+                                        entry.get(3).number())));
+    }
+
+    private static long ago(Reply millis) {
+        return millis.number() < 0 ? -1 : System.currentTimeMillis() - millis.number();
+    }
+
+    /**
+     * Passes each entry of a paged range to {@code action}. Each page begins with the last id of the previous page,
+     * which is skipped, because exclusive ranges need Redis 6.2.
+     */
+    private static void forEachById(Function<String, Reply> pageFrom, Consumer<List<Reply>> action) {
+        String last = "-";
+        List<Reply> page;
+        do {
+            page = pageFrom.apply(last).list();
+            for (var entry : Lists.transform(page, Reply::list)) {
+                if (!entry.get(0).text().equals(last)) {
+                    last = entry.get(0).text();
+                    action.accept(entry);
+                }
+            }
+        } while (page.size() == PAGE_ELEMENTS);
+    }
+
+    private Reply call(String command, Object... arguments) {
+        send(command, arguments);
+        return new Reply(connection.getOne());
+    }
+
+    private void send(String command, Object... arguments) {
+        connection.sendCommand(
+                ByteString.copyFromUtf8(command)::toByteArray,
+                Element.of(arguments).items().stream()
+                        .map(ByteString::toByteArray)
+                        .toArray(byte[][]::new));
+    }
+
+    @Override
+    public void close() {
+        connection.close();
+    }
+}

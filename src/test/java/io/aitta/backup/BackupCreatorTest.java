@@ -1,0 +1,332 @@
+package io.aitta.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import io.aitta.backup.restore.Restore;
+import io.aitta.client.AittaException;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TableOptions;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests backups that fail, are interrupted and continued, or are rejected. */
+@Tag("slow")
+class BackupCreatorTest extends BackupFixture {
+    private static final BackupCreator.Options RESUME =
+            new BackupCreator.Options(Manifest.Scope.CLUSTER, false, true, Integer.MAX_VALUE, true);
+
+    @TempDir
+    private Path root;
+
+    @BeforeEach
+    void fill() {
+        createFilled("t", 4, 100);
+    }
+
+    /** Simulates a killed process: an exception that the code under test does not expect. */
+    private static final class Killed extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+    }
+
+    private BackupCreator backup(BackupCreator.Options options) {
+        return new BackupCreator(
+                BackupRepository.in(root),
+                source,
+                options,
+                state -> {},
+                trouble -> {},
+                new PartitionBackup.Timeout(TIMEOUT, TIMEOUT, Duration.ofMillis(1)),
+                PartitionBackup.SEGMENT_BYTES);
+    }
+
+    @Test
+    void aBackupIsDatedByTheClustersClock() throws IOException {
+        source.clockAhead = Duration.ofHours(-2);
+        long before = source.now().toEpochMilli();
+
+        var manifest = backup(BackupCreator.Options.DEFAULT).run();
+
+        assertThat(manifest.startedMillis()).isBetween(before, manifest.completedMillis());
+        assertThat(manifest.completedMillis()).isLessThanOrEqualTo(source.now().toEpochMilli());
+    }
+
+    @Test
+    void anInterruptedBackupIsKeptIfANewOneCannotBegin() throws IOException {
+        backup(BackupCreator.Options.DEFAULT).run();
+        Path interrupted = Files.createDirectory(root.resolve(BackupRepository.newDirectory(2)));
+        Path copied = Files.writeString(interrupted.resolve("copied"), "data");
+        assertThatThrownBy(backup(BackupCreator.Options.of(Manifest.Scope.of("nope")))::run)
+                .hasMessageContaining("no table");
+        assertThat(copied).exists();
+    }
+
+    private void restoresAsItIs() throws IOException {
+        var before = content("t");
+        dropTable("t");
+        new Restore(BackupRepository.in(root), target, Restore.Options.DEFAULT, state -> {}).run();
+        assertThat(content("t")).isEqualTo(before);
+    }
+
+    @Test
+    void aBrokenReadIsRestartedAndIncludesLaterWrites() throws IOException {
+        var breaks = new AtomicInteger(3);
+        source.fault = (partition, number) -> {
+            if (partition == 2 && number == 2 && breaks.getAndDecrement() > 0) {
+                put("t", "written-" + breaks.get(), "meanwhile");
+                throw new AittaException.Unavailable(ErrorReason.UNREACHABLE, "n1 is gone");
+            }
+        };
+        backup(BackupCreator.Options.DEFAULT).run();
+        assertThat(source.readings).filteredOn("t/2"::equals).hasSize(4);
+        source.fault = Source.NO_FAULT;
+        assertThat(new BackupVerifier(BackupRepository.in(root), bytes -> {})
+                        .run()
+                        .problems())
+                .isEmpty();
+        var second = backup(BackupCreator.Options.DEFAULT).run();
+        assertThat(second.holdsAllData()).isFalse();
+        restoresAsItIs();
+    }
+
+    @Test
+    void aPermanentRejectionAbortsTheBackupAtOnce() {
+        source.fault = (partition, number) -> {
+            throw new AittaException.Rejected(
+                    AittaException.Rejected.Kind.PRECONDITION, ErrorReason.PERMISSION_DENIED, "PERMISSION_DENIED");
+        };
+        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).hasMessageContaining("PERMISSION_DENIED");
+        assertThat(source.readings).hasSizeLessThanOrEqualTo(BackupCreator.PARALLEL);
+    }
+
+    @Test
+    void anInterruptedBackupIsIncompleteUntilItIsResumed() throws IOException {
+        var directory = BackupRepository.in(root);
+        source.fault = (partition, number) -> {
+            if (partition == 3 && number == 2) {
+                throw new Killed();
+            }
+        };
+        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).isInstanceOf(Killed.class);
+        source.fault = Source.NO_FAULT;
+        assertThat(directory.catalog().manifests()).isEmpty();
+        assertThat(directory.catalog().unfinished()).hasSize(1);
+        assertThatThrownBy(() -> new Restore(directory, target, Restore.Options.DEFAULT, state -> {}).run())
+                .isInstanceOf(BackupException.class)
+                .hasMessageContaining("no complete backup");
+        long whole = filesThatAreWhole();
+        source.readings.clear();
+        var manifest = backup(RESUME).run();
+        assertThat(source.readings).as("what was whole is not read again").hasSize((int) (4 - whole));
+        assertThat(manifest.number()).isEqualTo(1);
+        assertThat(new BackupVerifier(directory, bytes -> {}).run().problems()).isEmpty();
+        restoresAsItIs();
+    }
+
+    private long filesThatAreWhole() throws IOException {
+        try (var all = Files.walk(root)) {
+            return all.filter(file -> file.toString().endsWith(".records")).count();
+        }
+    }
+
+    @Test
+    void anInterruptedBackupResumesOnTheSameBase() throws IOException {
+        backup(BackupCreator.Options.DEFAULT).run();
+        put("t", "key-1", "again");
+        source.fault = (partition, number) -> {
+            if (partition == 3) {
+                throw new Killed();
+            }
+        };
+        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).isInstanceOf(Killed.class);
+        source.fault = Source.NO_FAULT;
+        var manifest = backup(RESUME).run();
+        assertThat(manifest.number()).isEqualTo(2);
+        assertThat(manifest.tables().get(0).files()).allMatch(file -> file.base() == 1);
+        restoresAsItIs();
+    }
+
+    /**
+     * A nightly backup must work without manual cleanup after an earlier one failed, for example because the disk was
+     * full.
+     */
+    @Test
+    void aNewBackupReplacesAnInterruptedBackup() throws IOException {
+        source.fault = (partition, number) -> {
+            if (partition == 3) {
+                throw new Killed();
+            }
+        };
+        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).isInstanceOf(Killed.class);
+        source.fault = Source.NO_FAULT;
+        put("t", "key-1", "after the first was begun");
+        assertThat(backup(BackupCreator.Options.DEFAULT).run().number()).isEqualTo(1);
+        assertThat(BackupRepository.in(root).catalog().directories()).hasSize(1);
+        restoresAsItIs();
+    }
+
+    @Test
+    void aBackupThatFailedBeforeItBeganDoesNotBlockTheNext() throws IOException {
+        Files.createDirectories(root.resolve(BackupRepository.newDirectory(1)));
+        assertThat(backup(RESUME).run().number()).isEqualTo(1);
+        Files.createDirectories(root.resolve(BackupRepository.newDirectory(2)));
+        assertThat(backup(BackupCreator.Options.DEFAULT).run().number()).isEqualTo(2);
+        restoresAsItIs();
+    }
+
+    @Test
+    void aBackupThatCannotBeResumedReportsTheReason() throws IOException {
+        source.fault = (partition, number) -> {
+            throw new Killed();
+        };
+        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).isInstanceOf(Killed.class);
+        source.fault = Source.NO_FAULT;
+        dropTable("t");
+        createTable("t", 2);
+        assertThatThrownBy(() -> backup(RESUME).run())
+                .isInstanceOf(BackupException.class)
+                .hasMessageContaining("leave out --resume to start a new backup");
+        put("t", "new", "table");
+        assertThat(backup(BackupCreator.Options.DEFAULT).run().tables().get(0).partitions())
+                .isEqualTo(2);
+        restoresAsItIs();
+    }
+
+    @Test
+    void withRetentionEveryNthBackupIsFullAndAllThatRemainAreIntact() throws IOException {
+        var repository = BackupRepository.in(root);
+        for (int number = 1; number <= 8; number++) {
+            put("t", "key-" + number, "changed");
+            var made = backup(new BackupCreator.Options(Manifest.Scope.CLUSTER, false, false, 3, true))
+                    .run();
+            Retention.apply(repository, made, OptionalInt.of(3));
+            assertThat(made.holdsAllData()).as("backup %d is full", number).isEqualTo(number % 3 == 1);
+            var report = new BackupVerifier(repository, bytes -> {}).run();
+            assertThat(report.problems()).isEmpty();
+            assertThat(report.backups()).isBetween(Math.min(number, 3), 5);
+        }
+        restoresAsItIs();
+    }
+
+    @Test
+    void aFileThatCannotBeReadBackFailsTheBackup() throws IOException {
+        var storage = new DirectoryStorage(root);
+        InvocationHandler losesRecords = (proxy, method, arguments) ->
+                method.getName().equals("read") && arguments[0].toString().endsWith(".records")
+                        ? InputStream.nullInputStream()
+                        : method.invoke(storage, arguments);
+        var faulty = new BackupRepository((BackupStorage) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {BackupStorage.class}, losesRecords));
+        assertThatThrownBy(
+                        new BackupCreator(faulty, source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})::run)
+                .isInstanceOf(BackupException.Corrupt.class);
+        assertThat(BackupRepository.in(root).catalog().newest()).isZero();
+    }
+
+    @Test
+    void aRecreatedTableGetsAFullBackup() throws IOException {
+        backup(BackupCreator.Options.DEFAULT).run();
+        dropTable("t");
+        createTable("t", 2);
+        put("t", "new", "table");
+        assertThat(backup(BackupCreator.Options.DEFAULT).run().holdsAllData()).isTrue();
+        restoresAsItIs();
+    }
+
+    @Test
+    void twoBackupsAtOnceInOneDirectoryAreRejected() {
+        source.fault = (partition, number) -> assertThatThrownBy(
+                        () -> backup(BackupCreator.Options.DEFAULT).run())
+                .isInstanceOf(BackupException.class)
+                .hasMessageContaining("another backup is being made");
+        assertThat(org.assertj.core.api.Assertions.catchThrowable(
+                        () -> backup(BackupCreator.Options.DEFAULT).run()))
+                .isNull();
+    }
+
+    @Test
+    void aTableWithDataIsOverwrittenOnlyOnRequest() throws IOException {
+        source.replicas = 3;
+        backup(BackupCreator.Options.DEFAULT).run();
+        var before = content("t");
+        put("t", "later", "x");
+        assertThatThrownBy(() -> restore(Optional.empty(), false))
+                .isInstanceOf(BackupException.class)
+                .hasMessageContainingAll("'t' has data", "--overwrite");
+        assertThat(content("t")).containsKey(ByteString.copyFromUtf8("later"));
+
+        restore(Optional.of("copy"), false);
+        assertThat(content("copy")).isEqualTo(before);
+        assertThat(target.table("copy").orElseThrow().getReplicas())
+                .as("as many as there are nodes")
+                .isEqualTo(1);
+
+        restore(Optional.empty(), true);
+        assertThat(content("t")).isEqualTo(before);
+    }
+
+    /** The limit of a table may have been lowered after its values were written. */
+    @Test
+    void valuesThatAreLargerThanTheTableNowAcceptsAreRestored() throws IOException {
+        put("t", "large", "x".repeat(100));
+        alterTable("t", TableOptions.newBuilder().setMaxValueBytes(50));
+        backup(BackupCreator.Options.DEFAULT).run();
+        var before = content("t");
+
+        restore(Optional.of("copy"), false);
+        assertThat(content("copy")).isEqualTo(before);
+        assertThat(target.table("copy").orElseThrow().getOptions().getMaxValueBytes())
+                .isEqualTo(50);
+
+        restore(Optional.empty(), true);
+        assertThat(content("t")).isEqualTo(before);
+        assertThat(target.table("t").orElseThrow().getOptions().getMaxValueBytes())
+                .isEqualTo(50);
+    }
+
+    private Restore.Result restore(Optional<String> as, boolean overwrite) throws IOException {
+        var options = new Restore.Options(
+                Manifest.Scope.of("t"),
+                as,
+                OptionalInt.empty(),
+                OptionalLong.empty(),
+                OptionalInt.empty(),
+                overwrite,
+                Restore.Options.DEFAULT.temporary());
+        return new Restore(BackupRepository.in(root), target, options, state -> {}).run();
+    }
+
+    @Test
+    void anUnknownTableIsNamed() throws IOException {
+        assertThatThrownBy(() -> backup(BackupCreator.Options.of(Manifest.Scope.of("nope")))
+                        .run())
+                .isInstanceOf(BackupException.class)
+                .hasMessageContaining("'nope'");
+        backup(BackupCreator.Options.DEFAULT).run();
+        var options = new Restore.Options(
+                Manifest.Scope.of("nope"),
+                Optional.empty(),
+                OptionalInt.empty(),
+                OptionalLong.empty(),
+                OptionalInt.empty(),
+                false,
+                Restore.Options.DEFAULT.temporary());
+        assertThatThrownBy(() -> new Restore(BackupRepository.in(root), target, options, state -> {}).run())
+                .isInstanceOf(BackupException.class)
+                .hasMessageContaining("'nope'");
+    }
+}

@@ -1,0 +1,122 @@
+package io.aitta.backup.restore;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import io.aitta.backup.BackupCreator;
+import io.aitta.backup.BackupFixture;
+import io.aitta.backup.BackupRepository;
+import io.aitta.backup.Manifest;
+import io.aitta.client.AittaClient;
+import io.aitta.client.transport.GrpcProxy;
+import io.aitta.config.FileLocks;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.TableOptions;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A restore with --overwrite that cannot succeed leaves the data alone. */
+@Timeout(60)
+class RestoreChecksTest extends BackupFixture {
+    @RegisterExtension
+    final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());
+
+    @TempDir
+    Path root;
+
+    @TempDir
+    Path temporary;
+
+    private Map<ByteString, Row> before;
+
+    /** The second backup is incremental, so a restore needs a temporary database. */
+    @BeforeEach
+    void backUp() throws IOException {
+        createFilled("a", 1, 3);
+        createTable("b", 1);
+        for (String value : List.of("first", "v".repeat(1000))) {
+            put("a", "changed", value);
+            new BackupCreator(
+                            BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})
+                    .run();
+        }
+        put("a", "newer", "than the backup");
+        before = content("a");
+    }
+
+    private void restore() throws IOException {
+        restoreIn(temporary);
+    }
+
+    private void restoreIn(Path temporaryDirectory) throws IOException {
+        var overwrite = new Restore.Options(
+                Manifest.Scope.CLUSTER,
+                Optional.empty(),
+                OptionalInt.empty(),
+                OptionalLong.empty(),
+                OptionalInt.empty(),
+                true,
+                temporaryDirectory);
+        try (var client = AittaClient.builder().endpoints(proxy.endpoints()).build()) {
+            var proxied = new RestoreTarget.ClientTarget(client, TIMEOUT);
+            new Restore(BackupRepository.in(root), proxied, overwrite, now -> {}).run();
+        }
+    }
+
+    @Test
+    void anUnusableTemporaryDirectoryFailsTheRestoreBeforeDataIsChanged() {
+        assertThatThrownBy(() -> restoreIn(temporary.resolve("missing")))
+                .hasMessageContainingAll("missing", "--temp-dir");
+        assertThat(content("a")).isEqualTo(before);
+    }
+
+    @Test
+    void aTableThatCannotBeCreatedFailsTheRestoreBeforeDataIsChanged() {
+        dropTable("b");
+        proxy.edit(
+                CreateTableRequest.class,
+                request -> request.toBuilder().setReplicas(99).build());
+        assertThatThrownBy(this::restore).hasMessageContaining("99");
+        assertThat(content("a")).isEqualTo(before);
+    }
+
+    @Test
+    void aValueTooLargeForTheClusterFailsTheRestoreBeforeDataIsChanged() {
+        alterTable("a", TableOptions.newBuilder().setMaxValueBytes(200));
+        // As if the cluster's limit were below 1,000 bytes.
+        var tooLarge = ByteString.copyFrom(new byte[(16 << 20) + 1]);
+        proxy.edit(
+                SetRequest.class,
+                request -> request.getValue().size() < 1000
+                        ? request
+                        : request.toBuilder().setValue(tooLarge).build());
+        assertThatThrownBy(this::restore).hasMessageContaining("aitta.limits.value-bytes");
+        assertThat(content("a")).isEqualTo(before);
+        assertThat(target.table("a").orElseThrow().getOptions().getMaxValueBytes())
+                .isEqualTo(200);
+    }
+
+    @Test
+    void theLeftoversOfAKilledRestoreAreRemovedByTheNextRestore() throws IOException {
+        Path left = Files.createDirectories(temporary.resolve("aitta-restore-123/partition"));
+        Files.createFile(left.resolveSibling("lock"));
+        Path running = Files.createDirectories(temporary.resolve("aitta-restore-456/partition"));
+        try (var lock = FileLocks.lock(running.resolveSibling("lock"), own -> new IllegalStateException())) {
+            restoreIn(temporary);
+        }
+        assertThat(temporary.toFile().list()).containsExactly("aitta-restore-456");
+    }
+}

@@ -1,0 +1,76 @@
+package io.aitta.backup.restore;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.backup.BackupCreator;
+import io.aitta.backup.BackupFixture;
+import io.aitta.backup.BackupRepository;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.RedisMode;
+import io.aitta.proto.v1.TableOptions;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A restored table has the options that it had at the backup. */
+@Timeout(60)
+class RestoredOptionsTest extends BackupFixture {
+    private static final TableOptions UNUSUAL = TableOptions.newBuilder()
+            .setDefaultTimeToLiveMillis(3_600_000)
+            .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_SESSION)
+            .setMaxValueBytes(1_000)
+            .setKeyspaceEvents("Ex")
+            .setRedisMode(RedisMode.REDIS_MODE_STANDALONE)
+            .build();
+
+    @TempDir
+    private Path root;
+
+    @Test
+    void aNewTableGetsEveryOption() throws IOException {
+        var all = UNUSUAL.toBuilder().setOrderedIndex(true).build();
+        assertThat(all.getAllFields())
+                .as("a new option needs a value in this test")
+                .containsOnlyKeys(TableOptions.getDescriptor().getFields());
+        aitta.client()
+                .admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName("t")
+                        .setSinglePartition(true)
+                        .setOptions(all)
+                        .build());
+        backUp();
+        dropTable("t");
+
+        assertThat(restoredOptions()).isEqualTo(all);
+    }
+
+    @Test
+    void anExistingTableLosesOptionsThatWereSetAfterTheBackup() throws IOException {
+        createTable("t", 1);
+        backUp();
+        alterTable("t", UNUSUAL.toBuilder());
+
+        assertThat(restoredOptions())
+                .isEqualTo(TableOptions.newBuilder()
+                        .setDefaultTimeToLiveMillis(0)
+                        .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_STRONG)
+                        .setMaxValueBytes(0)
+                        .setKeyspaceEvents("")
+                        .setRedisMode(RedisMode.REDIS_MODE_AUTO)
+                        .build());
+    }
+
+    private void backUp() throws IOException {
+        new BackupCreator(BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})
+                .run();
+    }
+
+    private TableOptions restoredOptions() throws IOException {
+        new Restore(BackupRepository.in(root), target, Restore.Options.DEFAULT, now -> {}).run();
+        return target.table("t").orElseThrow().getOptions();
+    }
+}

@@ -1,0 +1,249 @@
+package io.aitta.partition.replica.snapshot;
+
+import static io.aitta.partition.replica.Statuses.N1;
+import static io.aitta.partition.replica.Statuses.N2;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.aitta.LoopDisk;
+import io.aitta.common.PartitionId;
+import io.aitta.health.FakeHealth;
+import io.aitta.kv.Operations;
+import io.aitta.metrics.ReplicaMetrics;
+import io.aitta.partition.replica.FakeReplicaStore;
+import io.aitta.partition.replica.FakeReplicas;
+import io.aitta.partition.replica.LocalReplica;
+import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.ReplicaLog;
+import io.aitta.partition.replica.ShellSnapshots;
+import io.aitta.partition.transport.FakeTransport;
+import io.aitta.proto.record.v1.SnapshotRequest;
+import io.aitta.proto.record.v1.SnapshotResponse;
+import io.aitta.storage.rocksdb.DiskMonitor;
+import io.aitta.storage.rocksdb.Entries;
+import io.aitta.storage.rocksdb.RocksStore;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
+import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Node n1 fetches a snapshot from n2, over a network that the tests disturb. */
+@Tag("slow")
+class SnapshotFetcherTest {
+    private static final ActorTestKit KIT = ActorTestKit.create();
+    private static final PartitionId P = new PartitionId("p", 3, 0);
+
+    @TempDir
+    Path directory;
+
+    private final FakeTransport receiver = new FakeTransport(N1, 1);
+    private final FakeTransport sender = new FakeTransport(N2, 2);
+    private final LocalReplicas replicasOfSender = new LocalReplicas();
+    private final List<SnapshotRequest> requests = new CopyOnWriteArrayList<>();
+    private RocksStore from;
+    private RocksStore to;
+    private SnapshotLimits limits = new SnapshotLimits(1, 0);
+    private BooleanSupplier isReachable = () -> true;
+
+    /** Gets each response with its number, from 1 on. It may change the response, and returns whether to deliver it. */
+    private BiPredicate<Integer, SnapshotResponse.Builder> network = (number, response) -> true;
+
+    @BeforeEach
+    void open() {
+        from = RocksStore.open(directory.resolve("from"), 8 << 20, 4 << 20);
+        to = RocksStore.open(directory.resolve("to"), 8 << 20, 4 << 20);
+        replicasOfSender.setClusterVersion(2);
+        write(60, 1);
+    }
+
+    @AfterEach
+    void close() {
+        from.close();
+        to.close();
+    }
+
+    @AfterAll
+    static void stop() {
+        KIT.shutdownTestKit();
+    }
+
+    @Test
+    void aFetchThatCannotStartReleasesItsPermit() {
+        assertThat(limits.beginFetch()).isTrue();
+        // This store does not support snapshots.
+        var store = new FakeReplicaStore();
+        var local =
+                FakeReplicas.create(N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store, new LocalReplicas());
+        var log = KIT.<ReplicaLog.Command>createTestProbe();
+        var snapshots = SnapshotTransport.start(receiver, new FakeHealth(), command -> {});
+        var fetch =
+                KIT.spawn(SnapshotFetcher.create(N2, local, snapshots, limits, ReplicaMetrics.none(), log.getRef()));
+        log.expectTerminated(fetch);
+        assertThat(limits.beginFetch()).isTrue();
+    }
+
+    @Test
+    void aFetchResumesWithTheSameSnapshotWhenItsSourceIsReachableAgain() {
+        String before = ShellSnapshots.digestOf(from.replica(P));
+        var failingChecks = new AtomicInteger();
+        isReachable = () -> failingChecks.getAndDecrement() <= 0;
+        network = (number, response) -> {
+            if (number == 20) {
+                write(60, 2);
+                failingChecks.set(2);
+                receiver.loseConnectionTo(N2);
+            }
+            return number != 20;
+        };
+        assertThat(digestOfInstalled(fetch(to))).isEqualTo(before);
+        assertThatItHasResumed();
+        assertThat(requests).anyMatch(SnapshotRequest::hasAfterRequest);
+    }
+
+    @Test
+    void aFetchResumesAfterAResponseWasLostSilently() {
+        limits = new SnapshotLimits(1, 0, 256 << 10, Duration.ofSeconds(2));
+        network = (number, response) -> number != 20;
+        assertThat(digestOfInstalled(fetch(to))).isEqualTo(ShellSnapshots.digestOf(from.replica(P)));
+        assertThatItHasResumed();
+    }
+
+    @Test
+    void aCorruptChunkIsRequestedAgain() {
+        network = (number, response) -> {
+            if (number == 20) {
+                byte[] rows = response.getChunk().getRows().toByteArray();
+                rows[rows.length / 2] ^= 1;
+                response.getChunkBuilder().setRows(ByteString.copyFrom(rows));
+            }
+            return true;
+        };
+        assertThat(digestOfInstalled(fetch(to))).isEqualTo(ShellSnapshots.digestOf(from.replica(P)));
+        assertThatItHasResumed();
+    }
+
+    @Test
+    void aChunkOfAnotherSnapshotAbortsTheFetch() {
+        network = (number, response) -> {
+            if (number == 20) {
+                response.getChunkBuilder().getApplyStateBuilder().setAppliedIndex(1_000);
+            }
+            return true;
+        };
+        assertThat(fetch(to).snapshot()).isEmpty();
+    }
+
+    @Test
+    void theRowsAreKeptIfTheSourceIsLostDuringTheHistory() {
+        network = (number, response) -> {
+            if (response.hasHistory()) {
+                response.setRetryLater("the snapshot was closed");
+            }
+            return true;
+        };
+        assertThat(digestOfInstalled(fetch(to))).isEqualTo(ShellSnapshots.digestOf(from.replica(P)));
+    }
+
+    @Test
+    void beforeTheUpgradeIsFinalizedOnlyTheMessagesOfTheFirstReleaseAreUsed() {
+        replicasOfSender.setClusterVersion(1);
+        var newer = new AtomicInteger();
+        network = (number, response) -> {
+            newer.addAndGet(response.hasSkipped() ? 1 : response.getChunk().getMaxWindow());
+            return true;
+        };
+        assertThat(digestOfInstalled(fetch(to))).isEqualTo(ShellSnapshots.digestOf(from.replica(P)));
+        assertThat(requests).noneMatch(SnapshotRequest::hasAfterRequest);
+        assertThat(newer).hasValue(0);
+    }
+
+    /** The snapshot has 140 MB. The disk has about 100 MiB free, of which 80 are the reserve. */
+    @Test
+    void aSnapshotThatDoesNotFitIsAbortedBeforeTheDiskIsFull() throws Exception {
+        try (var disk = LoopDisk.mount(directory.resolve("disk"), 112);
+                var small = RocksStore.open(disk.path().resolve("store"), 8 << 20, 4 << 20);
+                var watch = new DiskMonitor(small, List.of(disk.path()), 1 << 20, 80 << 20, capacity -> {})) {
+            write(1400, 1);
+            limits.limitBy(watch::hasSpaceForSnapshot);
+            assertThat(fetch(small).snapshot()).isEmpty();
+            small.flush();
+            assertThat(watch.trouble()).isEmpty();
+            assertThat(disk.path().resolve("store")).isDirectoryNotContaining("glob:**.tmp");
+        }
+    }
+
+    /** Writes values of 100 KB that do not compress. */
+    private void write(int keys, int seed) {
+        var random = new Random(seed);
+        for (int i = 1; i <= keys; i++) {
+            byte[] value = new byte[100_000];
+            random.nextBytes(value);
+            var set = Operations.set(ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(value), null);
+            Entries.apply(from.replica(P), 1, List.of(set));
+        }
+    }
+
+    private void assertThatItHasResumed() {
+        var pulls = requests.stream().filter(SnapshotRequest::hasPull).toList();
+        assertThat(pulls.get(pulls.size() - 1).getPull().hasAfterRow()).isTrue();
+    }
+
+    private String digestOfInstalled(ReplicaLog.Fetched fetched) {
+        var snapshot = fetched.snapshot().orElseThrow();
+        snapshot.staging().install(snapshot.applyState());
+        return ShellSnapshots.digestOf(to.replica(P));
+    }
+
+    /** Copies {@link #P} to a store, and returns when the fetch has stopped. */
+    private ReplicaLog.Fetched fetch(RocksStore target) {
+        replica(from, replicasOfSender);
+        var server = KIT.spawn(SnapshotServer.create(replicasOfSender, new SnapshotLimits(1, 0)));
+        connect();
+        SnapshotTransport.start(sender, new FakeHealth(), server::tell);
+        var health = FakeHealth.where(node -> isReachable.getAsBoolean());
+        assertThat(limits.beginFetch()).isTrue();
+        var log = KIT.<ReplicaLog.Command>createTestProbe();
+        var fetch = KIT.spawn(SnapshotFetcher.create(
+                N2,
+                replica(target, new LocalReplicas()),
+                SnapshotTransport.start(receiver, health, command -> {}),
+                limits,
+                ReplicaMetrics.none(),
+                log.getRef()));
+        var fetched = log.expectMessageClass(ReplicaLog.Fetched.class, Duration.ofSeconds(60));
+        log.expectTerminated(fetch, Duration.ofSeconds(60));
+        KIT.stop(server);
+        return fetched;
+    }
+
+    private void connect() {
+        receiver.network = (node, message) -> {
+            requests.add(message.getSnapshotRequest());
+            sender.receive(N1, message);
+        };
+        var responses = new AtomicInteger();
+        sender.network = (node, message) -> {
+            var changed = message.toBuilder();
+            if (network.test(responses.incrementAndGet(), changed.getSnapshotResponseBuilder())) {
+                receiver.receive(N2, changed.build());
+            }
+        };
+    }
+
+    private static LocalReplica replica(RocksStore store, LocalReplicas replicas) {
+        return FakeReplicas.add(
+                replicas, N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store.replica(P));
+    }
+}

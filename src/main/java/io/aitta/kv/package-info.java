@@ -3,6 +3,15 @@
  * produces log entries. Each operation is a function over a {@code KeySpace}. {@link io.aitta.kv.rows.RowLayout} turns an
  * entry into the rows that every replica writes, and {@link io.aitta.kv.SessionTable} deduplicates retries.
  *
+ * <p>This package evaluates operations. The subpackages are:
+ *
+ * <ul>
+ *   <li>{@code rows}: the layout of a partition in sorted rows.
+ *   <li>{@code types} and {@code stream}: the data types.
+ *   <li>{@code redis}: the Redis commands on keys.
+ *   <li>{@code rdb}: Redis's serialization format.
+ * </ul>
+ *
  * <p>Keys expire by the time in the log entries, which is the primary's clock, kept within 5 s of the clocks of most
  * nodes. An expired key reads as missing at once; {@code ExpirySweeper} removes it later by an ordinary write. Writers
  * cannot outrun that: for each expiry time that they write, {@code Evaluator} removes two expired keys before it takes

@@ -55,7 +55,12 @@ class LayersTest {
                     "node",
                     "lua raft kv topology config metrics security health storage partition orchestrator api internals"),
             Map.entry("client", ""),
-            Map.entry("cli", "raft kv config security storage node client"),
+            Map.entry("transfer", "kv config client"),
+            Map.entry("backup", "raft kv config client transfer"),
+            Map.entry("s3", "config backup"),
+            Map.entry("bench", "client transfer"),
+            Map.entry("inspect", "raft kv config storage"),
+            Map.entry("cli", "kv config security node client transfer backup s3 bench inspect"),
             Map.entry("testkit", "config node client"));
 
     private static final Pattern DECLARATION =
@@ -64,7 +69,13 @@ class LayersTest {
 
     /** What all ports share, and the gRPC port. */
     private static final String[] API = {
-        "io.aitta.api", "io.aitta.api.grpc", "io.aitta.api.keys", "io.aitta.api.scan", "io.aitta.api.watch"
+        "io.aitta.api",
+        "io.aitta.api.grpc",
+        "io.aitta.api.keys",
+        "io.aitta.api.pubsub",
+        "io.aitta.api.scan",
+        "io.aitta.api.scripts",
+        "io.aitta.api.watch"
     };
 
     private static final String[] PURE = {"io.aitta.common", "io.aitta.raft..", "io.aitta.kv..", "io.aitta.topology.."};
@@ -252,7 +263,7 @@ class LayersTest {
                 .layer("agent")
                 .definedBy("io.aitta.partition.agent..")
                 .layer("replicas")
-                .definedBy("io.aitta.partition.replica")
+                .definedBy("io.aitta.partition.replica..")
                 .layer("transport")
                 .definedBy("io.aitta.partition.transport..")
                 .whereLayer("routing")
@@ -280,7 +291,7 @@ class LayersTest {
                 .layer("keys")
                 .definedBy("io.aitta.api.keys..")
                 .layer("shared")
-                .definedBy("io.aitta.api")
+                .definedBy("io.aitta.api", "io.aitta.api.pubsub..", "io.aitta.api.scripts..")
                 .whereLayer("port")
                 .mayNotBeAccessedByAnyLayer()
                 .whereLayer("scan")
@@ -372,6 +383,28 @@ class LayersTest {
     }
 
     @Test
+    void onlyTheCommandLineUsesPicocli() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackage("io.aitta.cli..")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("picocli..")
+                .check(AITTA);
+    }
+
+    @Test
+    void onlyS3UsesTheAwsSdk() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackage("io.aitta.s3")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("software.amazon..")
+                .check(AITTA);
+    }
+
+    @Test
     void theTopLevelPackagesFormNoCycle() {
         slices().matching("io.aitta.(*)..").should().beFreeOfCycles().check(AITTA);
     }
@@ -382,10 +415,14 @@ class LayersTest {
         onlyUsedBy("api.http..", "node");
         onlyUsedBy("api.admin..", "node");
         onlyUsedBy("orchestrator..", "node", "api.admin..");
-        onlyUsedBy("storage.journal..", "node", "partition..", "cli.tools.inspect..");
-        onlyUsedBy("storage.rocksdb..", "node", "partition..", "cli.tools.inspect..", "api..", "storage..");
+        onlyUsedBy("storage.journal..", "node", "partition..", "inspect..");
+        onlyUsedBy("storage.rocksdb..", "node", "partition..", "inspect..", "api..", "storage..");
         onlyUsedBy("metrics..", "node", "partition..", "api..", "storage.journal..");
-        doesNotUse("cli.tools..", "node", "cli", "cli.(cluster|command|keys|node|text)");
+        doesNotUse("api", "api.pubsub..", "api.scripts..");
+        doesNotUse("api.redis.resp", "api.redis", "api.redis.(cluster|commands|push|socket)");
+        doesNotUse("api.redis.socket", "api.redis", "api.redis.(cluster|commands|push|resp)");
+        doesNotUse("backup", "backup.restore..");
+        doesNotUse("transfer", "transfer.redis..");
         doesNotUse("api.http..", "partition..", "storage..");
     }
 

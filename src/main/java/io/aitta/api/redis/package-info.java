@@ -3,6 +3,17 @@
  *
  * <p>Start reading at {@link io.aitta.api.redis.RedisServer}, then {@link io.aitta.api.redis.CommandTable}.
  *
+ * <p>This package has the state of a connection ({@code Client}), its {@code Pipeline}, the planning of commands, and
+ * the commands that change the connection's state. The subpackages are:
+ *
+ * <ul>
+ *   <li>{@code socket}: the listening sockets, TLS and the event loops.
+ *   <li>{@code resp}: the parser of requests and the encoder of replies.
+ *   <li>{@code commands}: the commands about the server or a whole table, such as INFO and SCAN.
+ *   <li>{@code cluster}: Redis Cluster, Sentinel, and the commands that ask all nodes.
+ *   <li>{@code push}: pub/sub, keyspace notifications and client-side caching.
+ * </ul>
+ *
  * <p><b>Connections</b> use the Netty that is part of gRPC's Java client. {@code Sockets} assigns each to a
  * {@code RoundEventLoop}, whose thread alternates between the I/O of all its sockets and a round of their commands. So
  * a read that is in memory never changes threads. Netty's handlers only move bytes ({@code ClientSocket}); commands run

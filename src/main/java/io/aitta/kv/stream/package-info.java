@@ -1,2 +1,2 @@
-/** Streams and their consumer groups, as rows of a collection. {@code kv.redis} has their commands. */
+/** Streams and their consumer groups, as rows of a collection. {@code kv.redis.streams} has their commands. */
 package io.aitta.kv.stream;

@@ -4,6 +4,18 @@
  * {@code ReplicaLog}, which persists the writes, and {@code RaftEffects}, which applies them.
  * {@link io.aitta.partition.replica.host.ReplicaHost} starts and removes replicas.
  *
+ * <p>This package has the actors of one replica, and the state that they share with other threads
+ * ({@code LocalReplica}). The subpackages are:
+ *
+ * <ul>
+ *   <li>{@code host}: starting and stopping the replicas of a node.
+ *   <li>{@code requests}: the requests to replicas, and their transport between nodes.
+ *   <li>{@code reads}: scans, and reads of rows that are not in memory.
+ *   <li>{@code binlog}: reading and retaining applied entries.
+ *   <li>{@code snapshot}: snapshot transfers.
+ *   <li>{@code flow}: flow control.
+ * </ul>
+ *
  * <p>Two actors make a replica. {@code ReplicaLog} is event-sourced, and handles nothing while it persists.
  * {@code Replica} keeps batching, rejecting and forwarding requests meanwhile, and tells the other replicas when the
  * journal fails.
@@ -11,25 +23,6 @@
  * <p>The log entry of a large operation is one row of the journal, whatever its size. Nothing else is sent to a
  * secondary until the secondary has acknowledged that entry. A large outcome stays in the store, in the row of its
  * write session, and is read from there if the batch is sent again.
- *
- * <h2>Snapshots</h2>
- *
- * <pre>{@code
- * primary offers -> rows, in key order -> retained entries -> store switches -> store is flushed -> binlog records it
- * }</pre>
- *
- * <p>{@code SnapshotFetcher} requests chunks from the primary's {@code SnapshotServer}, and resumes at a key after an
- * interruption. Three limits set its speed: {@code SnapshotWindow} for the network and the heap, {@code SpareBandwidth}
- * for the disks and CPUs of both nodes, and {@code WritePacer} for the receiver's compactions. A crash before the flush
- * leaves the old rows. A crash after the flush leaves a store that is ahead of its binlog, which {@code RaftNode.start}
- * accepts. A transfer begins again if either node restarts, or if the primary changes.
- *
- * <h2>Rows that are not in memory</h2>
- *
- * <p>Neither actor waits for a slow disk to serve a request ({@code ColdReads}). A read that misses the caches leaves
- * its {@code ReadQueue} for the {@code IoThreads}, and the I/O thread that loads its last row serves it. A write that
- * misses the caches is deferred, and waits in its lane while {@code ColdWrites} has its rows loaded. {@code RowLoad}
- * finds and loads the rows of both.
  *
  * <h2>Splits</h2>
  *

@@ -69,7 +69,11 @@ final class RetryingInvoker {
 
     /** @param onFirstCall runs once, before the first call */
     RetryingInvoker(
-            Transport transport, Router router, RetryBudget budget, ScheduledExecutorService timer, Runnable onFirstCall) {
+            Transport transport,
+            Router router,
+            RetryBudget budget,
+            ScheduledExecutorService timer,
+            Runnable onFirstCall) {
         this.transport = transport;
         this.router = router;
         this.budget = budget;

@@ -51,8 +51,8 @@ public final class LibraryVersions {
         }
 
         private String difference() {
-            return "The version of " + name + " on the class path is " + found + ", and the version that Aitta was built"
-                    + " for is " + builtFor + ".";
+            return "The version of " + name + " on the class path is " + found
+                    + ", and the version that Aitta was built" + " for is " + builtFor + ".";
         }
 
         /** For example, [1, 7] for "1.7.1". */

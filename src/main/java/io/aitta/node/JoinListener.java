@@ -62,8 +62,7 @@ record JoinListener(
     @Override
     public void mayForce() {
         lifecycle.leave(new End.Restart(
-                "no other node with data has responded, and it forces a new cluster",
-                storage -> forcing.orElseThrow()
+                "no other node with data has responded, and it forces a new cluster", storage -> forcing.orElseThrow()
                         .force(storage, cluster.addresses().contacts())));
     }
 

@@ -58,8 +58,6 @@ record Ports(int grpc, int cluster, int replication, int http, int redis, Option
     }
 
     Optional<String> sentinelEndpoint(String host) {
-        return sentinel.stream()
-                .mapToObj(port -> HostPort.of(host, port))
-                .findAny();
+        return sentinel.stream().mapToObj(port -> HostPort.of(host, port)).findAny();
     }
 }

@@ -55,8 +55,7 @@ final class Rejoin {
 
     /** Stops the node because the cluster has rejected it. A removed node may be configured to join again. */
     void onRejected(String reason, String message) {
-        boolean rejoins = reason.equals(ErrorReason.NODE_REMOVED.name())
-                && settings.rejoinIfRemoved();
+        boolean rejoins = reason.equals(ErrorReason.NODE_REMOVED.name()) && settings.rejoinIfRemoved();
         lifecycle.leave(rejoins ? new End.Removed() : new End.Rejected(message));
     }
 

@@ -52,7 +52,8 @@ public final class Checkpoint {
      * @param mismatch builds the error message if the earlier run's description is not {@code what}; it gets that
      *     description
      */
-    public static Optional<Checkpoint> resume(Path file, String what, UnaryOperator<String> mismatch) throws IOException {
+    public static Optional<Checkpoint> resume(Path file, String what, UnaryOperator<String> mismatch)
+            throws IOException {
         var sidecar = new Sidecar<>(file, State.class);
         State stored = sidecar.read().orElse(null);
         if (stored == null) {

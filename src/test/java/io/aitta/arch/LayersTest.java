@@ -50,7 +50,8 @@ class LayersTest {
             Map.entry("storage", "raft kv config metrics internals"),
             Map.entry("partition", "raft kv topology config metrics security health storage internals"),
             Map.entry("orchestrator", "raft kv topology config health partition"),
-            Map.entry("api", "raft kv topology config metrics security health storage partition orchestrator internals"),
+            Map.entry(
+                    "api", "raft kv topology config metrics security health storage partition orchestrator internals"),
             Map.entry(
                     "node",
                     "lua raft kv topology config metrics security health storage partition orchestrator api internals"),
@@ -138,8 +139,8 @@ class LayersTest {
                 // The public parts of those packages.
                 .and(not(nameMatching("org\\.h2\\.api\\..*|.*\\.artery\\.tcp\\.SSLEngineProvider(Setup)?")));
         DescribedPredicate<JavaAccess<?>> internalMember = DescribedPredicate.describe(
-                "the target is internal API, or opens a private member", access -> access.getName()
-                                .equals("setAccessible")
+                "the target is internal API, or opens a private member",
+                access -> access.getName().equals("setAccessible")
                         || access.getTarget()
                                 .resolveMember()
                                 .filter(LayersTest::isInternalApi)

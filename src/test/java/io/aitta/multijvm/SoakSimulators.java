@@ -44,8 +44,7 @@ final class SoakSimulators implements AutoCloseable {
             new Simulator("partition.routing.LaneSimulationTest", "allInvariantsHoldForEverySeed"),
             new Simulator("storage.rocksdb.RowCacheTest", "readersAndRocksDbAgreeWithAModel"),
             new Simulator("storage.journal.SegmentFaultsTest", "theLogAgreesWithItsModelForManySeeds"),
-            new Simulator(
-                    "topology.membership.SeedElectionTest", "oneClusterFormsForAnyStartOrderAndDelays"),
+            new Simulator("topology.membership.SeedElectionTest", "oneClusterFormsForAnyStartOrderAndDelays"),
             new Simulator("storage.rocksdb.ApplyPropertyTest", "*"),
             new Simulator("kv.SemanticsPropertyTest", "*"),
             new Simulator("topology.balancer.PlannerPropertyTest", "*"));

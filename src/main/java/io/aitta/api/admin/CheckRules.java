@@ -257,13 +257,18 @@ final class CheckRules {
     private void state(Node node, boolean hasResponded) {
         String id = node.getId();
         switch (node.getState()) {
-            case NODE_STATE_DOWN -> about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, describeAbsence(node, "is down"));
+            case NODE_STATE_DOWN ->
+                about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, describeAbsence(node, "is down"));
             case NODE_STATE_UNREACHABLE ->
                 about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, describeAbsence(node, "cannot be reached"));
             case NODE_STATE_JOINING -> about(CHECK_VERDICT_HEALTHY, CHECK_KIND_NODE, id, "is joining");
             default -> {
                 if (!hasResponded) {
-                    about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, describeAbsence(node, "is up and does not respond"));
+                    about(
+                            CHECK_VERDICT_DEGRADED,
+                            CHECK_KIND_NODE,
+                            id,
+                            describeAbsence(node, "is up and does not respond"));
                 }
             }
         }
@@ -430,7 +435,9 @@ final class CheckRules {
             long minSkewMillis = Math.abs(difference) - vitals.getClockUncertaintyMillis();
             if (minSkewMillis > MAX_CLOCK_DIFFERENCE_MILLIS) {
                 about(
-                        minSkewMillis > CRITICAL_CLOCK_DIFFERENCE_MILLIS ? CHECK_VERDICT_CRITICAL : CHECK_VERDICT_DEGRADED,
+                        minSkewMillis > CRITICAL_CLOCK_DIFFERENCE_MILLIS
+                                ? CHECK_VERDICT_CRITICAL
+                                : CHECK_VERDICT_DEGRADED,
                         CHECK_KIND_CLOCK,
                         vitals.getNode(),
                         "has a clock that is " + Math.abs(difference) + " ms "

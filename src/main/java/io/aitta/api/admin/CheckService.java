@@ -107,7 +107,8 @@ record CheckService(
 
     private record FindingKey(int kind, String node, String table, int partition) {
         static FindingKey of(CheckFinding finding) {
-            return new FindingKey(finding.getKindValue(), finding.getNode(), finding.getTable(), finding.getPartition());
+            return new FindingKey(
+                    finding.getKindValue(), finding.getNode(), finding.getTable(), finding.getPartition());
         }
     }
 

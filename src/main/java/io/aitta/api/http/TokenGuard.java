@@ -56,7 +56,8 @@ public final class TokenGuard implements HttpGuard {
     public Verdict judge(HttpRequest request, Wanted wanted) {
         if (wanted.need() == RequiredPermission.NOTHING
                 || wanted.need() == RequiredPermission.READ
-                        && loopbackGuard.filter(guard ->
+                        && loopbackGuard
+                                .filter(guard ->
                                         guard.judge(request, wanted).rejection().isEmpty())
                                 .isPresent()) {
             return Verdict.admitted(UNKNOWN_CALLER);

@@ -199,11 +199,12 @@ public final class ClientCommands {
             case "USER" -> client -> userOf(client).equals(value);
             case "TYPE" -> ofType(call, position + 1);
             case "MAXAGE" -> connectedForAtLeast(call, position + 1);
-            case "SKIPME" -> switch (call.word(position + 1)) {
-                case "YES" -> client -> client != call.localCaller;
-                case "NO" -> client -> true;
-                default -> throw RedisException.syntax();
-            };
+            case "SKIPME" ->
+                switch (call.word(position + 1)) {
+                    case "YES" -> client -> client != call.localCaller;
+                    case "NO" -> client -> true;
+                    default -> throw RedisException.syntax();
+                };
             default -> throw RedisException.syntax();
         };
     }

@@ -255,7 +255,8 @@ public final class RoundExecutor extends ThreadPoolExecutor {
 
         /** The number of workers for a dispatcher with this configuration. */
         public static int threads(Config config) {
-            int scaled = (int) Math.ceil(Runtime.getRuntime().availableProcessors() * config.getDouble("threads.factor"));
+            int scaled =
+                    (int) Math.ceil(Runtime.getRuntime().availableProcessors() * config.getDouble("threads.factor"));
             return Math.min(Math.max(scaled, config.getInt("threads.min")), config.getInt("threads.max"));
         }
 

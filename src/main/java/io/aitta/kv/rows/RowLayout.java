@@ -273,7 +273,8 @@ public final class RowLayout {
     }
 
     /** Visits the rows of one session. */
-    public static void visitSession(RowReader rows, int bucket, ByteString clientId, BiConsumer<byte[], byte[]> visitor) {
+    public static void visitSession(
+            RowReader rows, int bucket, ByteString clientId, BiConsumer<byte[], byte[]> visitor) {
         rows.visit(session(bucket, clientId, 0), session(bucket, clientId, Integer.MAX_VALUE), (key, row) -> {
             // The range can also contain rows of another client, if one of the two client ids is a prefix of the other.
             if (clientIdOf(key).equals(clientId)) {

@@ -128,7 +128,8 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
      * Asks to persist some of the entries that are sent along with the snapshot being fetched. The fetcher is told when
      * they are durable.
      */
-    public record KeepHistory(ActorRef<SnapshotFetcher.Command> by, BinlogEvent.HistoryFetched part) implements Command {}
+    public record KeepHistory(ActorRef<SnapshotFetcher.Command> by, BinlogEvent.HistoryFetched part)
+            implements Command {}
 
     /**
      * The store was flushed after a snapshot was installed.

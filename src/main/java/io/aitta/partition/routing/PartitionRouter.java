@@ -362,8 +362,7 @@ public final class PartitionRouter implements PartitionAccess {
 
     private void send(PendingRequest request, Optional<NodeId> to, Sender sender) {
         if (request.deadlineNanos - nowNanos() <= 0) {
-            request.fail(
-                    new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun"));
+            request.fail(new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun"));
             return;
         }
         if (to.isEmpty()) {

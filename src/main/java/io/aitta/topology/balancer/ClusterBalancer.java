@@ -34,7 +34,8 @@ final class ClusterBalancer {
             if (!table.table().isMeta()) {
                 TableShares shares = table.shares();
                 // A voter outside the table's voter zones has no share to compare it with.
-                table.projections().forEach(projected -> projected.voters()
+                table.projections().forEach(projected -> projected
+                        .voters()
                         .forEach(node -> excess[node] += projected.isInVoterZones(node) ? 1 : 0));
                 for (int carrier = 0; carrier < shares.carriers().size(); carrier++) {
                     excess[shares.carriers().get(carrier)] -= shares.shares()[carrier];

@@ -110,7 +110,8 @@ final class DrainFeasibility {
         int present = 0;
         int places = 0;
         for (int node = 0; node < nodes.count(); node++) {
-            if (projected.learnerGroupOf(node).equals(zone) && !projected.voters().contains(node)) {
+            if (projected.learnerGroupOf(node).equals(zone)
+                    && !projected.voters().contains(node)) {
                 boolean isLearner = projected.learners().contains(node);
                 present += isLearner && !nodes.isLost(node) ? 1 : 0;
                 places += canHave(node, isLearner) ? 1 : 0;

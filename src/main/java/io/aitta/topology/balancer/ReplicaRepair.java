@@ -71,7 +71,8 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         boolean promotes = projected.learners().contains(to);
         boolean demotes = move.from()
                 .map(nodes::position)
-                .filter(from -> nodes.canAcceptReplicas(from) && !projected.info().keepsLearners())
+                .filter(from ->
+                        nodes.canAcceptReplicas(from) && !projected.info().keepsLearners())
                 .filter(from -> {
                     String group = projected.learnerGroupOf(from);
                     int leaving = promotes && projected.learnerGroupOf(to).equals(group) ? 1 : 0;
@@ -166,7 +167,8 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         return projected.voters().stream()
                 .filter(voter -> !projected.isInVoterZones(voter))
                 // As for balancing, a move could do harm while another voter is down.
-                .filter(voter -> projected.voters().stream().allMatch(other -> other.equals(voter) || nodes.isUp(other)))
+                .filter(voter ->
+                        projected.voters().stream().allMatch(other -> other.equals(voter) || nodes.isUp(other)))
                 .reduce((earlier, later) -> later)
                 .flatMap(from -> {
                     int to = nodeForVoter(projected, target, from, projected::isInVoterZones);
@@ -273,8 +275,9 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 continue;
             }
             boolean isRemovable = projected.isSurplus(learner) || nodes.hasLostDisk(learner);
-            Optional<Integer> to =
-                    isRemovable ? Optional.empty() : nodeForLearner(projected, target, projected.learnerGroupOf(learner));
+            Optional<Integer> to = isRemovable
+                    ? Optional.empty()
+                    : nodeForLearner(projected, target, projected.learnerGroupOf(learner));
             if (to.isPresent()) {
                 return Optional.of(replaceLearner(projected, learner, to.get(), MOVE_CAUSE_REPAIR));
             }

@@ -97,8 +97,9 @@ final class VoterBalancer {
     }
 
     private PlannedMove move(ProjectedPartition projected, int partition, int from, int to) {
-        MoveCause cause =
-                shares.hasZonesRight(partition) && projected.isInVoterZones(from) ? MOVE_CAUSE_BALANCE : MOVE_CAUSE_ZONE;
+        MoveCause cause = shares.hasZonesRight(partition) && projected.isInVoterZones(from)
+                ? MOVE_CAUSE_BALANCE
+                : MOVE_CAUSE_ZONE;
         return projected.learners().contains(to) && !nodes.promotesInPlace()
                 ? PlannedMove.remove(projected.id(), nodes.id(to), cause)
                 : PlannedMove.replace(projected.id(), nodes.id(from), nodes.id(to), cause);

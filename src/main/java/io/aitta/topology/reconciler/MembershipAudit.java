@@ -153,7 +153,8 @@ final class MembershipAudit {
      * Removes a member of the Raft group that has no replica in the topology. If that member is the primary, it is
      * first told to transfer its role to another voter.
      */
-    private static void removeUnlistedMember(NodeId unlisted, PartitionInfo partition, PartitionReport report, ReconcileContext now) {
+    private static void removeUnlistedMember(
+            NodeId unlisted, PartitionInfo partition, PartitionReport report, ReconcileContext now) {
         if (!unlisted.equals(report.primary())) {
             if (MoveSteps.remove(unlisted, report) instanceof MoveSteps.Next.Tell tell) {
                 now.submit(tell.command());

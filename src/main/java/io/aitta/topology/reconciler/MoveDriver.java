@@ -145,7 +145,8 @@ final class MoveDriver {
                 .filter(from -> times.isUp(from) && partition.voters().contains(from))
                 .isPresent();
         return partition.voters().stream()
-                .filter(voter -> !isManual && isSourceVoterUp && times.unreachableFor(voter) > settings.targetTimeoutNanos())
+                .filter(voter ->
+                        !isManual && isSourceVoterUp && times.unreachableFor(voter) > settings.targetTimeoutNanos())
                 .findFirst()
                 .map(MoveDriver::unreachableReason)
                 .orElse("");

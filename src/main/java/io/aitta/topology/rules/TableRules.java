@@ -98,7 +98,8 @@ final class TableRules {
 
         var next = add(topology.toBuilder(), table, place(table, usable, placed));
         // The initial placement ignores the primary zones, so a table that has them must be balanced.
-        boolean isDue = isAnyCarrierDown(topology, now.up()) || !table.primaryZones().isEmpty();
+        boolean isDue =
+                isAnyCarrierDown(topology, now.up()) || !table.primaryZones().isEmpty();
         return isDue ? setBalanceDue(next, List.of(table), true) : next;
     }
 

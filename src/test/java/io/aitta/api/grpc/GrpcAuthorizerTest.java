@@ -343,8 +343,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
-    void aTokenChangeAppliesToOpenSessionsAndStreams()
-            throws Exception {
+    void aTokenChangeAppliesToOpenSessionsAndStreams() throws Exception {
         String passing = Tokens.create();
         var mine = new TokenAuthorizer(tokens(line("passing", passing, "admin")));
         try (var server = new OpenServer(

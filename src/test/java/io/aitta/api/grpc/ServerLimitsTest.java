@@ -106,8 +106,7 @@ class ServerLimitsTest {
     }
 
     @Test
-    void requestsAboveATablesQuotaAreRejectedWithARetryDelay()
-            throws Exception {
+    void requestsAboveATablesQuotaAreRejectedWithARetryDelay() throws Exception {
         withQuotas.topology.publish(FakeTopology.of(4, "default", 16));
         var kv = KvGrpc.newBlockingStub(withQuotas.channel);
         var get = GetRequest.newBuilder()

@@ -137,8 +137,7 @@ class StreamingFuzzTest {
     // ---- streaming sessions
 
     @Property(tries = 500, shrinking = ShrinkingMode.OFF)
-    void anyCallOfASessionGetsAResponseWithItsId(@ForAll long seed)
-            throws InvalidProtocolBufferException {
+    void anyCallOfASessionGetsAResponseWithItsId(@ForAll long seed) throws InvalidProtocolBufferException {
         var call = call(new Random(seed), 7);
         // A larger message closes the whole session, with a reason.
         Assume.that(call.getSerializedSize() < OpenServer.GRPC.maxMessageBytes() - 64);
@@ -242,8 +241,7 @@ class StreamingFuzzTest {
     // ---- frames
 
     @Property(tries = 500, shrinking = ShrinkingMode.OFF)
-    void framesAreDecodedCorrectlyWhereverTheyAreSplit(
-            @ForAll long seed, @ForAll boolean corrupt) throws Exception {
+    void framesAreDecodedCorrectlyWhereverTheyAreSplit(@ForAll long seed, @ForAll boolean corrupt) throws Exception {
         var random = new Random(seed);
         var messages = new ArrayList<byte[]>();
         var frames = ByteString.emptyByteString();

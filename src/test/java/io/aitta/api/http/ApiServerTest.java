@@ -143,8 +143,7 @@ class ApiServerTest {
                 "/tables | {} {} | '' | not valid JSON for this request",
                 "/tables | [1] | '' | it must be an object",
             })
-    void anInvalidAdminCommandGetsAnErrorThatNamesTheField(
-            String path, String body, String field, String message) {
+    void anInvalidAdminCommandGetsAnErrorThatNamesTheField(String path, String body, String field, String message) {
         rejected(
                 server.post("/aitta/v1" + path, body.replace('\'', '"')),
                 400,

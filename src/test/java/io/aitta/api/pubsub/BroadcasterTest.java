@@ -39,7 +39,8 @@ class BroadcasterTest {
     private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.parseString("pekko.actor.provider = local"));
     private final FakeHealth health = new FakeHealth().with("n1", NodeState.UP).with("n2", NodeState.UP);
     private final FakeTransport network = new FakeTransport(new NodeId("n1"), 7);
-    private final Broadcaster broadcaster = new Broadcaster(kit.system(), network, health, "pekko.actor.default-dispatcher");
+    private final Broadcaster broadcaster =
+            new Broadcaster(kit.system(), network, health, "pekko.actor.default-dispatcher");
     private final BlockingQueue<DataMessage> sent = new LinkedBlockingQueue<>();
     private final List<String> heard = new CopyOnWriteArrayList<>();
 

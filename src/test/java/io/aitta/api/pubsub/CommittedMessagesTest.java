@@ -55,7 +55,8 @@ class CommittedMessagesTest {
         }
 
         void start() {
-            pubSub = PubSub.start(kit.system(), network, health, "pekko.actor.default-dispatcher", new NodeClock(), id -> false);
+            pubSub = PubSub.start(
+                    kit.system(), network, health, "pekko.actor.default-dispatcher", new NodeClock(), id -> false);
             pubSub.broadcaster().listen(message -> {
                 if (message.hasPublication()) {
                     heard.add(message.getPublication().getChannel().toStringUtf8());

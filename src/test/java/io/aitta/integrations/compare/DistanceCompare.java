@@ -54,7 +54,14 @@ final class DistanceCompare implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         var link = new Wan.Link(roundTrip, Duration.ZERO, 0, 1_000);
-        Report.header(table, List.of("p50, p99 in ms", "one writer", WRITERS + " writers", "200 writes a second", "1,000 writes a second"));
+        Report.header(
+                table,
+                List.of(
+                        "p50, p99 in ms",
+                        "one writer",
+                        WRITERS + " writers",
+                        "200 writes a second",
+                        "1,000 writes a second"));
         boolean isComplete = false;
         try (var wan = new Wan(NODES.size(), link)) {
             measureAitta(wan);
@@ -142,7 +149,7 @@ final class DistanceCompare implements Callable<Integer> {
                 WanOptions.latencies(write(store, 1, 0)),
                 WanOptions.latencies(write(store, WRITERS, 0)),
                 WanOptions.latencies(write(store, STEADY_CLIENTS, LOW_RATE)),
- WanOptions.latencies(write(store, STEADY_CLIENTS, HIGH_RATE)));
+                WanOptions.latencies(write(store, STEADY_CLIENTS, HIGH_RATE)));
         System.err.println(String.join(" | ", cells));
         Report.row(table, cells);
     }

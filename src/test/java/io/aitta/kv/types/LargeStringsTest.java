@@ -67,7 +67,8 @@ class LargeStringsTest {
         "bitpos k 1, 1, 8, 0",
         "bitfield k incrby u8 #9 1 incrby u8 #10 1 get u8 #99999, '[121, 121, 120]', 2, 1"
     })
-    void aCommandReadsAndLogsOnlyTheChunksThatItTouches(String command, String reply, int chunksRead, int chunksLogged) {
+    void aCommandReadsAndLogsOnlyTheChunksThatItTouches(
+            String command, String reply, int chunksRead, int chunksLogged) {
         setLarge();
         assertThat(redis.call(command)).hasToString(reply);
         assertCost(chunksRead, chunksLogged);

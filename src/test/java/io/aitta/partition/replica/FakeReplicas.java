@@ -21,7 +21,11 @@ public final class FakeReplicas {
 
     /** Returns a replica whose binlog is not open, and that its node does not know until {@link #register}. */
     public static LocalReplica create(
-            NodeId self, PartitionId partition, ActorRef<Replica.Command> front, ReplicaStore store, LocalReplicas node) {
+            NodeId self,
+            PartitionId partition,
+            ActorRef<Replica.Command> front,
+            ReplicaStore store,
+            LocalReplicas node) {
         return new LocalReplica(self, partition, front, store, node);
     }
 

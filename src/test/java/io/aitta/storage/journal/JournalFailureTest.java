@@ -50,8 +50,7 @@ class JournalFailureTest {
      */
     @ParameterizedTest
     @ValueSource(strings = {"segments", "h2"})
-    void nothingIsAcknowledgedAfterAFailedFsyncUntilTheJournalHasRecovered(String backend)
-            throws Exception {
+    void nothingIsAcknowledgedAfterAFailedFsyncUntilTheJournalHasRecovered(String backend) throws Exception {
         var config = Rig.config(backend, directory.resolve("other"));
         var failNextFsync = new AtomicBoolean();
         var mustReopen = new AtomicBoolean();

@@ -94,7 +94,8 @@ class CollectionCostTest {
             zadd  | # # | zrank q 5000; zrevrank q 4000; zcount q 2000 7000; zrange q 5000 5009; zremrangebyrank q 4000 4009; zrevrangebyscore q 9000 0 limit 4000 9
             zadd  | 0 # | zrank q 5000; zlexcount q [2 [7; zrangebylex q [2 + limit 4000 9
             """)
-    void theCostOfACommandOnALargeCollectionDependsOnlyOnTheRowsThatItTouches(String add, String element, String commands) {
+    void theCostOfACommandOnALargeCollectionDependsOnlyOnTheRowsThatItTouches(
+            String add, String element, String commands) {
         for (int from = 0; from < ELEMENTS; from += 1000) {
             run(IntStream.range(from, from + 1000)
                     .mapToObj(i -> element.replace("#", "" + i))

@@ -236,7 +236,9 @@ final class PlanWorld {
 
     void carryOut(PlannedMove move) {
         PartitionInfo before = partition(move.partition());
-        move.to().ifPresent(to -> assertThat(canAcceptReplicas(to)).as("%s", move).isTrue());
+        move.to()
+                .ifPresent(
+                        to -> assertThat(canAcceptReplicas(to)).as("%s", move).isTrue());
         move.from()
                 .ifPresent(
                         from -> assertThat(before.isHeldBy(from)).as("%s", move).isTrue());

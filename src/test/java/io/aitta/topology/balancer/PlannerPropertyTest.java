@@ -60,8 +60,9 @@ class PlannerPropertyTest {
                 if (partition.voters().stream().allMatch(world::isUp)
                         && !partition.voters().stream().allMatch(isInside)) {
                     assertThat(partition.voters())
-                            .containsAll(
-                                    world.eligibleNodes().stream().filter(isInside).toList());
+                            .containsAll(world.eligibleNodes().stream()
+                                    .filter(isInside)
+                                    .toList());
                 }
             }
         } catch (AssertionError | RuntimeException failed) {

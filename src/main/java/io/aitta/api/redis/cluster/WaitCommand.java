@@ -63,7 +63,8 @@ public final class WaitCommand {
      * @param guaranteed the number of replicas, besides the primary, that have every acknowledged write
      * @param toReply builds the reply from the number of replicas that have the writes
      */
-    public static Plan plan(Request request, long wanted, long timeoutMillis, long guaranteed, LongFunction<Reply> toReply) {
+    public static Plan plan(
+            Request request, long wanted, long timeoutMillis, long guaranteed, LongFunction<Reply> toReply) {
         // As in Redis, WAIT does not block within a transaction.
         if (wanted <= guaranteed || request.isQueued() || !RedisQueries.areEnabled(request.services)) {
             return toReply.apply(guaranteed);

@@ -31,7 +31,10 @@ public final class AclCommands {
             case "WHOAMI" -> {
                 ServerCommands.requireSize(request, 2);
                 boolean isOpen = request.services.permissions().isOpen();
-                yield Reply.bulk(isOpen ? ConnectionCommands.DEFAULT_USER : request.client.caller().name());
+                yield Reply.bulk(
+                        isOpen
+                                ? ConnectionCommands.DEFAULT_USER
+                                : request.client.caller().name());
             }
             case "USERS" -> list(request, ConnectionCommands.DEFAULT_USER, User::getName);
             case "LIST" -> list(request, "user default on nopass ~* &* +@all", AclCommands::rules);
@@ -86,8 +89,11 @@ public final class AclCommands {
                     .map(line)
                     .distinct()
                     .toList();
-            request.client.collected().require(
-                    lines.stream().mapToLong(text -> LINE_BYTES + text.length()).sum());
+            request.client
+                    .collected()
+                    .require(lines.stream()
+                            .mapToLong(text -> LINE_BYTES + text.length())
+                            .sum());
             return CompletableFuture.completedFuture(Reply.of(lines));
         });
     }

@@ -134,8 +134,8 @@ public final class ScanCommands {
             }
             request.requireReplyFits(bytes.get());
         };
-        return new Plan.Async(
-                () -> visitAll(request, request.client.readLevel(), span, visitor).thenApply(done -> Reply.bulks(found)));
+        return new Plan.Async(() ->
+                visitAll(request, request.client.readLevel(), span, visitor).thenApply(done -> Reply.bulks(found)));
     }
 
     public static Plan randomKey(Request request) {

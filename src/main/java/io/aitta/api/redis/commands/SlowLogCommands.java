@@ -105,8 +105,10 @@ public final class SlowLogCommands {
 
     private static Reply reply(Request request, SlowLog.Entry entry) {
         var command = entry.command();
-        request.client.collected().require(
-                ENTRY_BYTES + 2L * MAX_ARGUMENT_BYTES * command.arguments().size());
+        request.client
+                .collected()
+                .require(ENTRY_BYTES
+                        + 2L * MAX_ARGUMENT_BYTES * command.arguments().size());
         return Reply.of(List.of(
                 entry.id(),
                 entry.request().wallMillis() / 1000,

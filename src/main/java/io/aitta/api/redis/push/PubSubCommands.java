@@ -37,7 +37,9 @@ public final class PubSubCommands {
         var message = Broadcast.newBuilder()
                 .setTable(request.client.table())
                 .setPublication(Publications.of(
-                        request, request.client.table(), request.services.limits().valueBytes()));
+                        request,
+                        request.client.table(),
+                        request.services.limits().valueBytes()));
         // Check the capacity while planning. In a transaction the message is sent after the commit, when it is too late
         // to reject the command.
         request.services.node().broadcaster().requireCapacity();

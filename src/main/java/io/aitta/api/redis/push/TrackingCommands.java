@@ -46,7 +46,8 @@ public final class TrackingCommands {
             }
         }
         return switch (request.word(2)) {
-            case "ON" -> turnOn(request, mode(request.client.tracker(), modes, !prefixes.isEmpty()), receiver, prefixes);
+            case "ON" ->
+                turnOn(request, mode(request.client.tracker(), modes, !prefixes.isEmpty()), receiver, prefixes);
             case "OFF" -> {
                 request.services.tracking().stop(request.client);
                 yield Reply.OK;

@@ -112,8 +112,8 @@ public class BinlogRetention {
     private Binlog binlogOf(LocalReplica replica, Input.StoreFlushed flushed) {
         var history = replica.history();
         var readers = new ArrayList<Reader>();
-        replica.laggingPeers().forEach(
-                (node, index) -> readers.add(new Reader("the replica on node " + node, index.value())));
+        replica.laggingPeers()
+                .forEach((node, index) -> readers.add(new Reader("the replica on node " + node, index.value())));
         if (replicas.lastBackupMillis() > 0 && !replica.id().equals(PartitionId.META)) {
             history.indexBeforeTime(replicas.lastBackupMillis())
                     .ifPresent(index -> readers.add(new Reader("the next incremental backup", index)));
@@ -144,8 +144,8 @@ public class BinlogRetention {
             return 0;
         }
         try {
-            return replica.history().indexBefore(
-                    flushed, SMALL_LAG_BYTES + 2 * replica.store().snapshotBytes());
+            return replica.history()
+                    .indexBefore(flushed, SMALL_LAG_BYTES + 2 * replica.store().snapshotBytes());
         } catch (StoreException failure) {
             LOG.warn("The size of {} is not known, so its replicas catch up from the binlog", replica.id(), failure);
             return 0;

@@ -54,7 +54,8 @@ public class ColdReads {
      * @param deadlineNanos no more rows are loaded after this time, by the node's clock
      * @param then runs afterwards on an I/O thread, whether or not the loading has succeeded
      */
-    public final void load(LocalReplica replica, List<Trial> trials, Priority priority, long deadlineNanos, Runnable then) {
+    public final void load(
+            LocalReplica replica, List<Trial> trials, Priority priority, long deadlineNanos, Runnable then) {
         loads.increment();
         // One load may use all threads, because it can stand for the reads of many connections.
         new RowLoad(replica, executor(priority), threads.limit(), deadlineNanos, then).start(trials);

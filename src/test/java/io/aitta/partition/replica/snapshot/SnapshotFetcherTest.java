@@ -84,8 +84,8 @@ class SnapshotFetcherTest {
         assertThat(limits.beginFetch()).isTrue();
         // This store does not support snapshots.
         var store = new FakeReplicaStore();
-        var local =
-                FakeReplicas.create(N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store, new LocalReplicas());
+        var local = FakeReplicas.create(
+                N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store, new LocalReplicas());
         var log = KIT.<ReplicaLog.Command>createTestProbe();
         var snapshots = SnapshotTransport.start(receiver, new FakeHealth(), command -> {});
         var fetch =

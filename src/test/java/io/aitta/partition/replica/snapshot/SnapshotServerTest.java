@@ -66,8 +66,10 @@ class SnapshotServerTest {
         // With a smaller write buffer, compactions would read blocks too.
         store = RocksStore.open(directory, 8 << 20, 128 << 20);
         rows = store.replica(PARTITION);
-        FakeReplicas.register(replicas, FakeReplicas.create(
-                N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows, replicas));
+        FakeReplicas.register(
+                replicas,
+                FakeReplicas.create(
+                        N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows, replicas));
         replicas.setClusterVersion(2);
         var random = new Random(1);
         for (int i = 1; i <= 6; i++) {
@@ -196,7 +198,9 @@ class SnapshotServerTest {
     }
 
     private void become(Status.Role role) {
-        FakeReplicas.publish(replicas.get(PARTITION), new Status(
+        FakeReplicas.publish(
+                replicas.get(PARTITION),
+                new Status(
                         role,
                         new Term(1),
                         Optional.empty(),

@@ -74,13 +74,13 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
 
     private static void checkExportFields(ReadPartitionRequest request, int clusterVersion) {
         boolean hasKey = !request.getKey().isEmpty();
+        if (hasKey && request.hasAfter()) {
+            throw ApiException.inField(ErrorReason.MALFORMED_REQUEST, "key", "give either `key` or `after`");
+        }
         if ((hasKey || request.getWithCommands()) && !Feature.EXPORT_TO_REDIS.isEnabledAt(clusterVersion)) {
             throw ApiException.of(
                     ErrorReason.UPGRADE_NOT_FINALIZED,
                     Feature.EXPORT_TO_REDIS.notEnabled("reading a partition with `key` or `with_commands`"));
-        }
-        if (hasKey && request.hasAfter()) {
-            throw ApiException.inField(ErrorReason.MALFORMED_REQUEST, "key", "give either `key` or `after`");
         }
     }
 

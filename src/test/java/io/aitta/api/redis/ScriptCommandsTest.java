@@ -16,7 +16,11 @@ class ScriptCommandsTest extends RedisNodeFixture {
     /** A transaction is charged once for each script that it holds. A script that RESET had left behind would be free. */
     @Test
     void resetForgetsTheScriptsOfATransaction() {
-        String sha = (String) client.call("SCRIPT", "LOAD", "return 1 --" + "x".repeat(500_000));
+        // A script is stored compressed, so its size must come from random bytes.
+        byte[] noise = new byte[400_000];
+        new Random(1).nextBytes(noise);
+        String source = "return 1 -- " + HexFormat.of().formatHex(noise);
+        String sha = (String) client.call("SCRIPT", "LOAD", source);
         client.call("MULTI");
         client.call("EVALSHA", sha, "0");
         client.call("RESET");

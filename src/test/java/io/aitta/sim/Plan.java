@@ -12,7 +12,7 @@ import java.util.SplittableRandom;
 final class Plan {
     enum Theme {
         ANYTHING,
-        /** New primaries usually crash before their first entry is committed (figure 8 of the Raft paper). */
+        /** New primaries usually crash before their first commit, or just after it (figure 8 of the Raft paper). */
         SHORT_REIGNS,
         /** Primaries are cut off or paused while they hold their lease, and clients continue to read from them. */
         COUPS,
@@ -55,6 +55,9 @@ final class Plan {
     double churn;
 
     long churnNanos;
+    /** Chance of a primary to crash when it has just committed its first entries, before its next messages arrive. */
+    double crashAtFirstCommit;
+
     double crash;
     double pause;
     double split;
@@ -180,8 +183,9 @@ final class Plan {
         voters = 3;
         loss = sometimes(random, 0.3);
         usualDelayNanos = random.nextLong(2, 10) * MS;
-        churn = random.nextDouble(0.6, 1);
-        churnNanos = random.nextLong(2, 5) * usualDelayNanos;
+        churn = random.nextDouble(0.5, 0.8);
+        churnNanos = usualDelayNanos;
+        crashAtFirstCommit = random.nextDouble(0.6, 1);
         clients = 1;
         writerPauseNanos = 50 * MS;
         leaseNanos = random.nextLong(40, 50) * MS;

@@ -452,6 +452,7 @@ final class SimReplica {
 
     private void carryOut(Effect effect, Requests.Write write) {
         if (effect instanceof Effect.Apply apply) {
+            world.onCommit(this);
             for (var i = apply.from(); !i.isAfter(apply.to()); i = i.next()) {
                 var entry = durable.log().entry(i);
                 world.safety.committed(id, entry, durable.term());

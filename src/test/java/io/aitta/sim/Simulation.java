@@ -61,6 +61,7 @@ final class Simulation {
     private LogIndex committedBefore = LogIndex.ZERO;
     private Term termBefore = Term.ZERO;
     private long lastTermSeen;
+    private long lastTermWithCommit;
     private int values;
     private boolean isHistoryJudged;
 
@@ -336,6 +337,15 @@ final class Simulation {
         if (term.value() > lastTermSeen) {
             lastTermSeen = term.value();
             trouble.onNewPrimary(replica);
+        }
+    }
+
+    /** Called whenever a replica learns that further entries are committed. */
+    void onCommit(SimReplica replica) {
+        long term = replica.durable().term().value();
+        if (term > lastTermWithCommit && replica.isPrimary()) {
+            lastTermWithCommit = term;
+            trouble.onFirstCommit(replica);
         }
     }
 

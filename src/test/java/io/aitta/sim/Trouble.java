@@ -118,6 +118,19 @@ final class Trouble {
         }
     }
 
+    /** The primary stays down for a while, so that a replica with other entries can replace it. */
+    void onFirstCommit(SimReplica primary) {
+        if (happens(plan.crashAtFirstCommit)) {
+            int incarnation = primary.incarnation();
+            world.scheduler.after(0, () -> {
+                if (world.troubled() && primary.incarnation() == incarnation) {
+                    primary.crash(true);
+                    world.restartLater(primary);
+                }
+            });
+        }
+    }
+
     private void crash() {
         int dice = world.random.nextInt(12);
         if (dice < 2) {

@@ -21,7 +21,7 @@ import picocli.CommandLine;
 class BadInputTest {
     /** Commands that do nothing by themselves. */
     private static final Set<String> HEADINGS =
-            Set.of("table", "node", "partition", "meta", "backup", "inspect", "user", "token", "upgrade");
+            Set.of("table", "node", "partition", "region", "meta", "backup", "inspect", "user", "token", "upgrade");
 
     private final Shell shell = new Shell("127.0.0.1:1");
 

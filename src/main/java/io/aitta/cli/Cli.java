@@ -57,7 +57,10 @@ final class Cli implements AutoCloseable {
 
     private final IoStreams io;
     private CliSettings defaults;
-    /** Whether commands are read from standard input. If so, no command can read data from it. */
+    /**
+     * Whether this instance serves a prompt, whose commands come from standard input. If so, no command can read data
+     * from standard input.
+     */
     private final boolean prompt;
 
     private final Clients clients = new Clients();
@@ -129,7 +132,10 @@ final class Cli implements AutoCloseable {
         }
     }
 
-    /** Names that both have are Aitta's in lower case, and Redis's otherwise. */
+    /**
+     * Whether a line at the prompt is a Redis command. A name that both Aitta and Redis have, such as get, means
+     * Aitta's command in lower case, and Redis's command in any other spelling.
+     */
     private boolean isForRedis(CommandLine root, String... words) {
         return prompt
                 && words.length > 0
@@ -177,7 +183,10 @@ final class Cli implements AutoCloseable {
         return root;
     }
 
-    /** Rejects an empty path, such as that of an unset variable. Java would take it as the current directory. */
+    /**
+     * Converts an argument to a path. Rejects an empty argument, as an unset shell variable yields, because Java would
+     * take it as the current directory.
+     */
     private static Path path(String word) {
         if (word.isBlank()) {
             throw new TypeConversionException("the name of a file or directory is missing");

@@ -51,7 +51,10 @@ final class CommandCompleter implements Completer {
         }
     }
 
-    /** Offers subcommands only before the first operand, because none can follow it. */
+    /**
+     * Offers the candidates for a word that is not an option. Subcommands are offered only before the first operand,
+     * because no subcommand can follow an operand.
+     */
     private void offerOperands(CommandSpec command, List<String> before, List<Candidate> candidates) {
         int operands = operands(command, before);
         CommandSpec helped = helped(command, before);

@@ -30,7 +30,7 @@ final class HelpFormat {
     private static final int WIDTH = 100;
     private static final int NAME_WIDTH = 20;
 
-    /** The part of an overlong line that fits. */
+    /** Matches the start of a line that is longer than {@link #WIDTH}, up to the last comma or space that fits. */
     private static final Pattern LONG_LINE =
             Pattern.compile("(?m)^(?=.{" + (WIDTH + 1) + "})(.{0," + (WIDTH - 1) + "}(?:,|\\S(?= ))) ?");
 
@@ -139,7 +139,10 @@ final class HelpFormat {
         return text + commands(help, "Aliases", Subcommands.ALIASES.stream().map(Subcommands.Alias::name));
     }
 
-    /** Lists the commands that are available here under a heading; empty if there is none. */
+    /**
+     * Lists the named commands under a heading, leaving out those that are not available, such as serve at a prompt.
+     * Returns an empty string if none is left.
+     */
     private static String commands(Help help, String heading, Stream<String> names) {
         Help.TextTable table = twoColumns(help, NAME_WIDTH);
         names.map(help.subcommands()::get).filter(Objects::nonNull).forEach(command -> {

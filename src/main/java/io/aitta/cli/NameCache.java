@@ -28,7 +28,10 @@ final class NameCache {
         this.nanoClock = nanoClock;
     }
 
-    /** Returns the names from the last response; none if there was no response. */
+    /**
+     * Returns the names from the last response, or an empty list before the first response. Starts a new fetch if the
+     * names are stale.
+     */
     List<String> known() {
         Response last = response;
         boolean old = last == null || nanoClock.getAsLong() - last.atNanos > FRESH_NANOS;
@@ -41,7 +44,8 @@ final class NameCache {
 
     private void fetch() {
         cluster.get().whenComplete((names, failure) -> {
-            // Commands report such failures. For completion, stale names are better than none.
+            // A failure is ignored, because the user's next command will report it. For completion, stale names are
+            // better than none.
             List<String> before = response == null ? List.of() : response.names;
             response = new Response(failure == null ? List.copyOf(names) : before, nanoClock.getAsLong());
             fetching.set(false);

@@ -109,7 +109,7 @@ final class QuickstartCommand extends CliCommand {
         }
         if (archiver.isAlive()) {
             io().err().println("writing CDS archives, once, to start faster from now on ...");
-            // Write this archive now rather than at exit, so that both are written in parallel.
+            // Write the archive for commands now rather than at exit, in parallel with the archive for nodes.
             CdsArchive.recordedByThisJvm().ifPresent(own -> own.write(LocalCluster.class, io().err(), false));
             archiver.join();
         }

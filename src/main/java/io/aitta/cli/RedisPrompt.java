@@ -35,7 +35,10 @@ import redis.clients.jedis.exceptions.JedisException;
  * gRPC has only the commands on keys. Not thread-safe.
  */
 final class RedisPrompt implements AutoCloseable {
-    /** Those on keys, and those of the port that have exactly one reply. */
+    /**
+     * The Redis commands that the prompt accepts: all data commands, and the Redis port's own commands that have
+     * exactly one reply.
+     */
     static final Set<String> COMMANDS = Stream.concat(
                     DataCommands.all().stream().map(DataCommand::name),
                     Stream.of(
@@ -59,7 +62,7 @@ final class RedisPrompt implements AutoCloseable {
         return COMMANDS.contains(word.toLowerCase(Locale.ROOT));
     }
 
-    /** Returns the exit status. */
+    /** Runs one Redis command, prints its reply, and returns the exit status. */
     int run(CliSettings settings, String... words) {
         if (socket == null) {
             connect(settings);
@@ -91,7 +94,8 @@ final class RedisPrompt implements AutoCloseable {
             try {
                 socket = RedisAddress.parse(scheme + endpoint, token, ca).openSocket();
                 in = new BufferedInputStream(socket.getInputStream());
-                // Behind a forwarded port, an advertised address may be that of something else on this machine.
+                // Check the cluster id. If the user reaches the cluster through a forwarded port, an advertised address
+                // may lead to some other server on this machine.
                 if (call("INFO", "server")
                         .getText()
                         .toStringUtf8()

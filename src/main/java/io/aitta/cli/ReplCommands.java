@@ -45,8 +45,8 @@ final class ReplCommands {
     }
 
     /**
-     * {@code help table create} is the same as {@code table create --help}. Picocli's own command would conflict with
-     * -h.
+     * {@code help table create} is the same as {@code table create --help}. Picocli's built-in help command is not
+     * used, because its -h would conflict with the inherited global option.
      */
     @Command(
             name = "help",

@@ -128,7 +128,7 @@ final class ReplLoop {
         }
     }
 
-    /** Returns the prompt's text, with the table unless that is the default one. */
+    /** Returns the prompt's text, which includes the selected table unless that is the default table. */
     private String prompt() {
         String table = cli.table().equals(CliSettings.DEFAULT_TABLE) ? "" : ":" + cli.table();
         return io.colours()

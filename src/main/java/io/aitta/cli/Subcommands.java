@@ -60,7 +60,7 @@ final class Subcommands {
                             ReplCommands.CompletionCommand.class,
                             ReplCommands.HelpCommand.class)));
 
-    /** The names that the systems in docs/ORIGINS.md use. */
+    /** Aliases for users of the systems that docs/ORIGINS.md describes, which have these names for the commands. */
     static final List<Alias> ALIASES = List.of(
             new Alias("move", ClusterCommands.MIGRATE, "migrate", List.of()),
             new Alias("leave", ClusterCommands.NODE_REMOVE, "node remove", List.of("--drain")));
@@ -73,7 +73,10 @@ final class Subcommands {
 
     private Subcommands() {}
 
-    /** Adds the subcommand that the words name; all of them if there is none, for the help or an error message. */
+    /**
+     * Adds only the subcommand that the words name. If they name none, adds all subcommands, which the help or the
+     * error message needs.
+     */
     static void addTo(CommandLine root, boolean prompt, String... words) {
         var available = new LinkedHashMap<String, Supplier<Object>>();
         GROUPS.forEach(
@@ -88,7 +91,8 @@ final class Subcommands {
 
     private static CommandLine modelOf(Class<?> command) {
         var model = new CommandLine(command);
-        // The commands on keys start without the descriptor of admin.proto.
+        // Only cluster commands have derived subcommands. The commands on keys start faster if they do not load the
+        // descriptor of admin.proto.
         if (command.getPackage().equals(ClusterCommands.class.getPackage())) {
             DerivedCommand.addTo(model);
         }
@@ -99,7 +103,7 @@ final class Subcommands {
         return command.getAnnotation(Command.class).name();
     }
 
-    /** Returns the first word after the global options; empty if they ask for help. */
+    /** Returns the first word after the global options; empty if there is none, or if --help comes before it. */
     private static Optional<String> firstOperand(CommandSpec root, String... words) {
         for (int i = 0; i < words.length; i++) {
             String[] nameAndValue = words[i].split("=", 2);

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import org.jline.utils.Levenshtein;
 
-/** Suggests names for an unknown word: those within an edit distance of two, and those that start with it. */
+/** Suggests names for an unknown word: names within an edit distance of two, and names that start with the word. */
 final class Suggestions {
     private static final int MAX_TYPOS = 2;
     private static final int MAX = 3;

@@ -27,7 +27,10 @@ import picocli.CommandLine.Parameters;
  * exit code is 1, like that of {@code get} for a missing key.
  */
 abstract class AdminCliCommand extends CliCommand {
-    /** The status shown while responses still come from an epoch before the awaited change. */
+    /**
+     * The status that a waiting command shows while the responding node has a topology epoch from before the awaited
+     * change.
+     */
     static final String STALE_RESPONSE = "the node that responded does not know of this change yet";
 
     private static final int MAX_TYPED_BYTES = 1_024;
@@ -43,7 +46,7 @@ abstract class AdminCliCommand extends CliCommand {
         }
     }
 
-    /** Prints a message about a topology change, with the new epoch. */
+    /** Prints a message about a topology change, with the new topology epoch. */
     final int printChange(String sentence, ChangeResponse response) {
         return printResult(sentence + ", epoch " + response.getEpoch(), response);
     }
@@ -64,7 +67,7 @@ abstract class AdminCliCommand extends CliCommand {
     }
 
     /**
-     * Returns the migrations.
+     * Fetches the list of replica moves (migrations).
      *
      * @param table empty for all tables
      * @param ended whether to include recently finished moves
@@ -75,10 +78,10 @@ abstract class AdminCliCommand extends CliCommand {
     }
 
     /**
-     * Asks the user for a confirmation. Fails if there is no terminal.
+     * Asks the user for a confirmation. Fails if there is no terminal, or if the user types something else.
      *
      * @param expected the text that the user must type
-     * @param instead the option that confirms in advance
+     * @param instead the option that skips the question, such as --yes, for the error message
      */
     final void confirm(String prompt, String expected, String instead) {
         if (!io().terminal()) {
@@ -139,7 +142,11 @@ abstract class AdminCliCommand extends CliCommand {
             return epoch == null ? OptionalLong.empty() : OptionalLong.of(epoch);
         }
 
-        /** @param epoch null if none is given */
+        /**
+         * Rejects a topology epoch below 1.
+         *
+         * @param epoch null if none is given
+         */
         static void check(Long epoch) {
             if (epoch != null && epoch < 1) {
                 throw CommandException.badInput("an epoch is 1 or more, not " + epoch);

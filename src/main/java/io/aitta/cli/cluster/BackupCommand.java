@@ -251,7 +251,10 @@ final class BackupCommand extends CommandGroup {
             }
         }
 
-        /** Returns the numbers of the backups that were deleted. */
+        /**
+         * Records a backup of the whole cluster in the cluster's topology, and deletes old backups as --keep says.
+         * Returns the numbers of the deleted backups.
+         */
         private List<Integer> recordAndPrune(BackupRepository backups, Manifest made) {
             String complete = "backup " + made.number() + " is complete, but ";
             try {
@@ -441,7 +444,7 @@ final class BackupCommand extends CommandGroup {
                 .put("started_millis", manifest.startedMillis());
     }
 
-    /** The error of the commands that need the log of a continuous backup. */
+    /** The error for a command that needs the log of a continuous backup, if the location has none. */
     static CommandException noContinuousBackup(BackupRepository backups, Optional<String> table) {
         return CommandException.notFound("there is no continuous backup "
                 + table.map(name -> "of table " + Text.quote(name) + " ").orElse("") + "in "

@@ -65,7 +65,7 @@ final class BackupSalvageCommand extends CliCommand {
     private int salvage(StoredTables tables, BackupRepository backups) throws IOException {
         var catalog = backups.catalog();
         if (catalog.newest() > 0 || !catalog.unfinished().isEmpty()) {
-            // It would pass for the newest backup there, though it may have older data.
+            // The salvaged backup would count as the newest backup in that location, although its data may be older.
             throw CommandException.badInput(Text.quote(backups.location()) + " has backups; name another location");
         }
         var made = new BackupCreator(backups, new Source(tables), BackupCreator.Options.DEFAULT, now -> {}, this::warn)

@@ -23,7 +23,7 @@ record BenchOutput(BenchPlan plan, String table, String transport) {
         return error.endsWith(" WRONG_VALUE") || error.endsWith(" LOST");
     }
 
-    /** Formats a second of the warm-up or of the measurement. */
+    /** Formats the progress line for one second of the warm-up or of the measurement. */
     String line(IntervalReport second) {
         var latencies = second.latencies();
         return text(

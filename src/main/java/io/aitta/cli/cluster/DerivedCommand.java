@@ -20,8 +20,8 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 
 /**
- * A command that is derived from the option {@code subcommand} of a method in admin.proto. It calls the method, and
- * prints one line. Commands that print tables, wait or ask for a confirmation are written by hand.
+ * A command that is generated from the option {@code subcommand} of a method in admin.proto. The command calls the
+ * method, and prints one line. Commands that print tables, wait or ask for a confirmation are written by hand.
  */
 @Command
 public final class DerivedCommand extends AdminCliCommand {
@@ -51,7 +51,10 @@ public final class DerivedCommand extends AdminCliCommand {
         }
     }
 
-    /** Picocli can only append, so the commands that follow are added again. */
+    /**
+     * Inserts a subcommand after the one named {@code after}. Picocli can only append, so the subcommands that follow
+     * are removed and added again.
+     */
     private static void insert(CommandSpec parent, CommandSpec command, String after) {
         var later = parent.subcommands().keySet().stream()
                 .dropWhile(name -> !name.equals(after))

@@ -34,7 +34,11 @@ final class DrainCommands {
         return command.printChange("node " + node + (wait ? " is empty" : " is being drained" + target), response);
     }
 
-    /** @param replacement empty for all other nodes */
+    /**
+     * Asks the cluster to drain a node.
+     *
+     * @param replacement the node that gets the replicas; empty to spread them over all other nodes
+     */
     static ChangeResponse start(AdminCliCommand command, String node, String replacement) {
         var request = DrainNodeRequest.newBuilder().setNode(node).setReplacement(replacement);
         return command.admin().drainNode(request.build());
@@ -43,7 +47,8 @@ final class DrainCommands {
     /**
      * Waits until a node that is being drained has no replicas left, and shows the progress.
      *
-     * @param epoch the epoch in which the drain started; a node with an older topology does not know of it yet
+     * @param epoch the topology epoch in which the drain started. A node with an older topology does not know of the
+     *     drain yet
      */
     static void awaitEmpty(AdminCliCommand command, String node, long epoch, Optional<Duration> within) {
         var progress = new MovesProgress(command.progress());

@@ -94,7 +94,7 @@ final class InfoCommand extends AdminCliCommand {
                 + heap(info.getNodesList());
     }
 
-    /** The heap budgets of the nodes that report one; empty if none does. */
+    /** Returns the table of heap use and limits, for the nodes that report them; an empty string if no node does. */
     private static String heap(List<NodeStatus> all) {
         var nodes = all.stream()
                 .filter(node -> node.getProcess().getHeapSharesCount() > 0)
@@ -128,7 +128,7 @@ final class InfoCommand extends AdminCliCommand {
         return String.valueOf(Math.round(bytes / (double) (1 << 20)));
     }
 
-    /** Returns a cell that is empty if the node did not respond. */
+    /** Wraps the function of a table cell, so that the cell is empty for a node that did not respond. */
     private static Function<NodeStatus, Object> responded(Function<NodeStatus, Object> cell) {
         return node -> node.getResponded() ? cell.apply(node) : "";
     }

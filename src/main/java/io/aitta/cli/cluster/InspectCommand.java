@@ -48,10 +48,15 @@ final class InspectCommand extends CommandGroup {
             }
         }
 
-        /** @return whether no corruption was found */
+        /** Checks the node's data and prints the result. Returns true if no corruption was found. */
         abstract boolean inspect(StoppedNode node);
 
-        /** Returns one line for each problem. If there is none, returns one line that says so. */
+        /**
+         * Returns one line for each problem, or one line that says that the data is sound.
+         *
+         * @param leftOut the number of further problems, which are only counted
+         * @param sound what was checked, such as "12 binlogs"
+         */
         static String verdict(List<Defect> problems, long leftOut, String sound) {
             if (problems.isEmpty()) {
                 return "sound: " + sound + "\n";

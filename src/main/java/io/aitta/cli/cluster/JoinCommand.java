@@ -81,7 +81,10 @@ final class JoinCommand extends CliCommand {
                 () -> json.put("command", command));
     }
 
-    /** The first node of a cluster that has grown from one has no seeds, and nothing else would tell its operator. */
+    /**
+     * Returns the advice to add the new node to the seeds of the existing nodes. The first node of a cluster that began
+     * as a single node has no seeds, so it could not find the cluster after losing its disk.
+     */
     private static String adviceOnSeeds(List<Node> members) {
         String existing = members.size() == 1 ? "node " + members.get(0).getId() : "each existing node";
         return "\nThen add the new node's cluster address, which 'aitta node describe' shows, to --seeds of " + existing
@@ -125,8 +128,8 @@ final class JoinCommand extends CliCommand {
     }
 
     /**
-     * Returns an unused id, if possible with a new number, because the data directory of a removed node may still
-     * exist.
+     * Returns an unused node id. Counting starts above the number of nodes instead of filling a gap, because the data
+     * directory of a removed node may still exist.
      */
     private static String nextId(List<Node> nodes) {
         Set<String> taken = nodes.stream().map(Node::getId).collect(Collectors.toSet());

@@ -19,7 +19,10 @@ import java.util.function.Supplier;
  * partial view.
  */
 final class MajorityView {
-    /** Short, because the other endpoints may well be down. */
+    /**
+     * The timeout for asking an endpoint whether it reaches a majority. It is short, because the endpoint may well be
+     * down.
+     */
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(1);
 
     private MajorityView() {}
@@ -30,10 +33,10 @@ final class MajorityView {
     }
 
     /**
-     * If the first report comes from a minority, tries each of the command's endpoints. Returns the first report if
-     * none has a better one.
+     * Fetches a report. If it comes from a node in a minority, tries each of the command's endpoints, and returns the
+     * first report from a majority. If there is none, returns the original report.
      *
-     * @param timeout of the next call
+     * @param timeout supplies the timeout for each call
      */
     static <R> R fetch(
             CliCommand command,

@@ -127,7 +127,7 @@ final class MoveCommands {
                 "  aitta migrate cancel 17"
             })
     static final class MigrateCommand extends StartMoveCommand {
-        // Optional for picocli, which would otherwise require them for 'migrate cancel' too.
+        // The parameters are declared optional, because picocli would otherwise require them for 'migrate cancel' too.
         @Parameters(index = "0", arity = "0..1", paramLabel = "TABLE", description = "The table.")
         private String table;
 

@@ -10,17 +10,23 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Displays migration progress. A terminal gets a table of the running migrations; a log gets a line for each step of a
- * migration. Both get a line when one finishes. Not thread-safe.
+ * Displays the progress of migrations. A terminal gets a table of the running migrations, and a log gets a line for
+ * each step of a migration. Both get a line when a migration finishes. Not thread-safe.
  */
 final class MovesProgress {
     private static final int MAX_ROWS = 16;
 
     private final ProgressDisplay display;
-    /** The last logged step of each migration. */
+    /**
+     * The last logged step of each migration, by migration id. A step consists of the phase, the progress in tenths,
+     * and the message.
+     */
     private final Map<Long, String> steps = new HashMap<>();
 
-    /** The migrations that are known to have finished. Null before the first response. */
+    /**
+     * The ids of the migrations that are known to have finished. Null before the first response, whose finished
+     * migrations are not reported because they are old.
+     */
     private Set<Long> ended;
 
     MovesProgress(ProgressDisplay display) {
@@ -31,7 +37,7 @@ final class MovesProgress {
      * Shows the current state.
      *
      * @param summary one line, without a newline
-     * @param migrations including those that have finished
+     * @param migrations the running migrations and the recently finished ones
      */
     void update(String summary, List<Migration> migrations) {
         String results = lines(newlyEnded(migrations));

@@ -57,7 +57,7 @@ final class MovesReport {
                 + spaceShortages(response);
     }
 
-    /** Returns the reasons why moves are not planned, each after a semicolon. */
+    /** Returns the shortages of disk space that keep moves from being planned, each preceded by a semicolon. */
     static String spaceShortages(ListMigrationsResponse response) {
         return response.getSpaceShortagesList().stream().map(why -> "; " + why).collect(Collectors.joining());
     }

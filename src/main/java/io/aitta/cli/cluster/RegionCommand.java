@@ -252,7 +252,10 @@ final class RegionCommand extends CommandGroup {
         }
     }
 
-    /** Waits as {@code wait-healthy} does, and until no table lacks replicas in its zones, for example for lack of space. */
+    /**
+     * Waits until the cluster is healthy, as {@code wait-healthy} does, and until no table lacks replicas in its zones.
+     * A table may lack them in a healthy cluster, for example if those zones are short of disk space.
+     */
     private static void awaitSettled(AdminCliCommand command, long epoch, Optional<Duration> within) {
         Polling.await(within, () -> {
             var check = check(command, true);

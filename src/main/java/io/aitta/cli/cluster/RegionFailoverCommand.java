@@ -23,7 +23,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Makes a surviving region the cluster. */
+/** Turns a surviving region into a new cluster, after the region of the voters is lost. */
 @Command(
         name = "failover",
         description = {
@@ -42,7 +42,10 @@ import picocli.CommandLine.Parameters;
         })
 @JsonResponse(FailOverResponse.class)
 final class RegionFailoverCommand extends AdminCliCommand {
-    /** The client may try lost nodes before it finds a survivor. */
+    /**
+     * The default of --timeout. It is longer than for other commands, because the client may try several lost nodes
+     * before it finds a survivor.
+     */
     private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
 
     @Parameters(paramLabel = "REGION", description = "The surviving region, which gets the voters.")
@@ -72,11 +75,12 @@ final class RegionFailoverCommand extends AdminCliCommand {
             }
             response = send(request.setDryRun(false).setAcceptLoss(true).setClusterId(plan.getFormerClusterId()));
         }
-        // The response to a repeated request has only the ids.
+        // If the failover had already begun, the response has only the cluster ids, so the report comes from the dry
+        // run.
         FailOverResponse begun = response.getSurvivorsCount() > 0
                 ? response
                 : plan.toBuilder().setClusterId(response.getClusterId()).build();
-        // The report cannot be had again, so it is printed before the wait.
+        // The report cannot be fetched again later, so print it before the wait, which may be interrupted.
         print(begun, RegionFailoverCommand::report);
         io().out().flush();
         Polling.await(Optional.empty(), () -> poll(begun));
@@ -100,7 +104,8 @@ final class RegionFailoverCommand extends AdminCliCommand {
                 .filter(node -> node.getState() == NodeState.NODE_STATE_UP || node.getLost())
                 .map(Node::getId)
                 .collect(Collectors.toSet());
-        // A lost partition has a placeholder as its primary.
+        // A partition without a surviving replica has a lost node as a placeholder for its primary. Such nodes count as
+        // up here, so the command does not wait for those partitions.
         long waiting = topology.getPartitionsList().stream()
                 .filter(partition -> !up.contains(TopologyReport.holders(partition, Role.ROLE_PRIMARY)))
                 .count();

@@ -81,7 +81,10 @@ final class SlowLogCommand extends AdminCliCommand {
                 .of(requests);
     }
 
-    /** Returns a cell that is empty if the stages of a request are not known. */
+    /**
+     * Returns the function for a table cell with the duration of one write stage. The cell is empty if the stages of a
+     * request are not known.
+     */
     private static Function<SlowRequest, Object> stage(ToDoubleFunction<WriteStages> time) {
         return one -> one.hasStages() ? millis(time.applyAsDouble(one.getStages())) : "";
     }

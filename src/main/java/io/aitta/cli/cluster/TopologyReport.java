@@ -205,7 +205,10 @@ final class TopologyReport {
                 .orElse(0);
     }
 
-    /** Lists replicas with their lag, such as {@code n2, n3 -12, n4 snapshot 40 %}. Learners are in brackets. */
+    /**
+     * Lists the replicas other than the primary with their lag or state, such as {@code n2, n3 -12, n4 snapshot 40 %}.
+     * Learners are in parentheses.
+     */
     private static String others(Partition partition) {
         return partition.getReplicasList().stream()
                 .filter(replica -> replica.getRole() != Role.ROLE_PRIMARY)

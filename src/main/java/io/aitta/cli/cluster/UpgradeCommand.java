@@ -80,7 +80,7 @@ final class UpgradeCommand extends CommandGroup {
             var status = admin().getUpgradeStatus(GetUpgradeStatusRequest.getDefaultInstance());
             int target = status.getTargetVersion();
             boolean isUpgrade = target > status.getClusterVersion();
-            // Before the confirmation. The orchestrator checks it again.
+            // Report an obstacle before asking for a confirmation. The orchestrator repeats this check.
             if (!status.getObstacle().isEmpty()) {
                 throw CommandException.rejected(status.getObstacle());
             }

@@ -73,7 +73,11 @@ final class UserCommand extends CommandGroup {
                         + "random, not a password.")
         private String hash;
 
-        /** @param change sends the request with the given hash */
+        /**
+         * Sends a new token's hash to the cluster, and prints the token. With --hash, sends that hash instead.
+         *
+         * @param change sends the request with the given hash
+         */
         final int issueToken(String what, Function<String, ChangeUserResponse> change) {
             if (hash != null) {
                 return printChange(what, change.apply(hash));
@@ -268,7 +272,7 @@ final class UserCommand extends CommandGroup {
             try {
                 return printChange("revoked", admin().revokeUser(request.build()));
             } catch (AittaException.OutcomeUnknown unknown) {
-                // The first attempt may have removed the user.
+                // Retry once. The first attempt may have removed the user, so a missing user now counts as success.
                 try {
                     return printChange(
                             "revoked",

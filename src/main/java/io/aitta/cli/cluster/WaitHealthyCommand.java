@@ -21,7 +21,10 @@ import java.util.Optional;
 import java.util.function.Supplier;
 import picocli.CommandLine.Command;
 
-/** Waits until the cluster is healthy. The nodes have the rules: it polls the check for a restart. */
+/**
+ * Waits until the cluster is healthy. The nodes decide what that means: the command polls {@code CheckCluster} with
+ * {@code before_restart} set.
+ */
 @Command(
         name = "wait-healthy",
         description = {
@@ -54,7 +57,9 @@ final class WaitHealthyCommand extends CliCommand {
     private record Verdict(boolean healthy, long epoch, int partitions, List<String> problems) {}
 
     private CheckClusterResponse last = CheckClusterResponse.getDefaultInstance();
-    /** The result of the last completed check; empty before the first one. */
+    /**
+     * A summary of the problems that the last completed check has found, or of its error; empty before the first check.
+     */
     private String found = "";
 
     @Override

@@ -60,7 +60,7 @@ public abstract class CliCommand implements Callable<Integer> {
         return globalOptions().timeoutOption();
     }
 
-    /** Returns the --table of this command line; empty if it has none. The prompt's table does not count. */
+    /** Returns the --table of this command line; empty if it has none, even if a table was selected at the prompt. */
     public final Optional<String> tableOption() {
         return globalOptions().tableOption();
     }
@@ -113,15 +113,18 @@ public abstract class CliCommand implements Callable<Integer> {
     }
 
     /**
-     * Like {@link #printResult(String, Supplier)}, for text that includes its line endings. Creates only the form that
-     * it prints.
+     * Like {@link #printResult(String, Supplier)}, for text that includes its line endings. Calls only the supplier of
+     * the selected output format.
      */
     public final int print(Supplier<String> text, Supplier<ObjectNode> json) {
         printText(isJson() ? json.get() + "\n" : text.get());
         return ExitStatus.DONE;
     }
 
-    /** Prints one line. Newlines in bytes are escaped; see {@link Values#escape}. */
+    /**
+     * Prints the parts as one line. Each part is a {@code String}, or a {@link ByteString}, which is escaped by
+     * {@link Values#escape}.
+     */
     public final void printLine(Object... parts) {
         for (Object part : parts) {
             if (part instanceof ByteString bytes) {

@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The values of the global options: those of a command line, or the defaults for it.
+ * The values of the global options, either for one command line or as defaults.
  *
- * @param endpoints nodes of the cluster, as text that is checked when it is first used
+ * @param endpoints the addresses of nodes, as the user gave them. They are validated only by {@link #parsedEndpoints}
  */
 public record CliSettings(
         String endpoints, ConnectionSecurity security, String table, Output output, Duration timeout) {

@@ -23,7 +23,7 @@ public final class CommandException extends RuntimeException {
         return new CommandException(ExitStatus.NOT_FOUND, sentence);
     }
 
-    /** Something was rejected or is unavailable, and nothing has changed. */
+    /** The error for a request that was rejected, or a cluster that is unavailable. Nothing has changed. */
     public static CommandException rejected(String sentence) {
         return new CommandException(ExitStatus.REJECTED_OR_UNAVAILABLE, sentence);
     }

@@ -3,8 +3,8 @@ package io.aitta.cli.command;
 import org.jline.utils.Signals;
 
 /**
- * Notifies a long-running command of the first Ctrl-C, so that it can stop gracefully and report what it has done. The
- * second Ctrl-C stops the process or, at a prompt, the command.
+ * Notifies a long-running command of the first Ctrl-C, so that it can stop gracefully and report what it has done. A
+ * second Ctrl-C stops the process or, at a prompt, aborts the command.
  */
 public final class InterruptHandler implements AutoCloseable {
     private static final String SIGNAL = "INT";
@@ -15,7 +15,7 @@ public final class InterruptHandler implements AutoCloseable {
         this.before = before;
     }
 
-    /** @param stop runs on a JVM thread */
+    /** @param stop called at the first Ctrl-C, on the JVM's signal handler thread */
     public static InterruptHandler onCtrlC(Runnable stop) {
         var before = new Object[1];
         before[0] = Signals.register(SIGNAL, () -> {

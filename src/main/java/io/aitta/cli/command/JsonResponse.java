@@ -7,7 +7,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/** Names the messages of admin.proto that a command prints as JSON. Its help lists their fields. */
+/** Names the messages of admin.proto that a command prints as JSON. The command's help lists their fields. */
 @Inherited
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.TYPE)

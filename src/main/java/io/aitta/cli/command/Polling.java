@@ -39,7 +39,7 @@ public final class Polling {
         }
     }
 
-    /** The last status. If it is not done, the wait has timed out or Ctrl-C has interrupted it. */
+    /** The result of polling. If the last status is not done, the wait has timed out or Ctrl-C has interrupted it. */
     public record Result<T>(Status<T> last, boolean interrupted) {}
 
     private Polling() {}
@@ -47,7 +47,7 @@ public final class Polling {
     /**
      * Polls until the work is done, and returns its result.
      *
-     * @param timeout empty if none
+     * @param timeout the longest time to wait; empty for no limit
      * @throws CommandException after the timeout or at Ctrl-C
      */
     public static <T> T await(Optional<Duration> timeout, Supplier<Status<T>> poll) {

@@ -13,7 +13,8 @@ import picocli.CommandLine.Spec.Target;
 
 /**
  * Shows the progress of a long-running command, such as a backup, and the time that is left. A terminal always shows
- * it. A log gets a line every minute, or with the option every second. Must not be used concurrently.
+ * the progress. Otherwise a line is printed every minute, or every second with --progress. Must not be used
+ * concurrently.
  */
 public final class ProgressMixin {
     private static final int BAR_WIDTH = 24;
@@ -36,7 +37,7 @@ public final class ProgressMixin {
         loggedNanos = startNanos;
     }
 
-    /** Shows the progress as if the option were given. */
+    /** Shows the progress as if --progress were given. */
     public void enable() {
         requested = true;
     }

@@ -14,7 +14,7 @@ public final class ShellWords {
 
     private final String line;
     private final List<String> words = new ArrayList<>();
-    /** The word so far; null between words, so that '' counts as a word. */
+    /** The word that is being read; null between words. An empty builder is different, so that '' counts as a word. */
     private StringBuilder word;
 
     private int at;

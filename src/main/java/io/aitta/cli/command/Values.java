@@ -17,7 +17,7 @@ public final class Values {
         return ByteString.copyFromUtf8(text);
     }
 
-    /** Returns the bytes of an argument. */
+    /** Returns the bytes of an argument, which is either text or, if {@code hex}, hex digits. */
     public static ByteString parse(String text, boolean hex) {
         return hex ? parseHex(text) : utf8(text);
     }
@@ -60,7 +60,10 @@ public final class Values {
         line.write(letter);
     }
 
-    /** Adds {@code value} and {@code encoding}: utf-8, hex if asked for, or base64 for what is not UTF-8. */
+    /**
+     * Adds the fields {@code value} and {@code encoding}. The encoding is hex if {@code hex} is set, otherwise utf-8,
+     * or base64 if the value is not valid UTF-8.
+     */
     public static void put(ObjectNode json, ByteString value, boolean hex) {
         if (hex) {
             json.put("value", encode(value, true).toStringUtf8()).put("encoding", "hex");
@@ -72,7 +75,10 @@ public final class Values {
         }
     }
 
-    /** A JSON string, or an object with value and encoding for what is not UTF-8. */
+    /**
+     * Returns a value as a JSON string. If it is not valid UTF-8, returns an object with {@code value} and
+     * {@code encoding}.
+     */
     public static JsonNode json(ByteString value) {
         var json = Json.object();
         put(json, value, false);
@@ -87,7 +93,10 @@ public final class Values {
         return json;
     }
 
-    /** Adds a key. If it is not UTF-8, it is in base64, and a field such as {@code key_encoding} says so. */
+    /**
+     * Adds a key as a field. A key that is not valid UTF-8 is encoded in base64, and a further field such as
+     * {@code key_encoding} says so.
+     */
     public static void putKey(ObjectNode json, String field, ByteString key) {
         if (key.isValidUtf8()) {
             json.put(field, key.toStringUtf8());

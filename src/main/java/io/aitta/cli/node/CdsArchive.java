@@ -33,9 +33,9 @@ import java.util.concurrent.TimeUnit;
  * old class files such as most of picocli's.
  */
 public final class CdsArchive {
-    /** The system property with the archive that this JVM was told to map. */
+    /** The system property with the path of the archive that this JVM was told to map. */
     private static final String ARCHIVE = "aitta.cds.archive";
-    /** The system property with the class list that this JVM records. */
+    /** The system property with the path of the class list that this JVM records. */
     private static final String CLASS_LIST = "aitta.cds.classlist";
 
     private static final long DUMP_TIMEOUT_SECONDS = 300;
@@ -50,7 +50,7 @@ public final class CdsArchive {
         this.classList = classList;
     }
 
-    /** Returns the archive for commands if this JVM records its class list. */
+    /** Returns the archive for commands, if this JVM is recording the class list for it; otherwise empty. */
     public static Optional<CdsArchive> recordedByThisJvm() {
         String recorded = System.getProperty(CLASS_LIST);
         if (recorded == null) {
@@ -101,7 +101,7 @@ public final class CdsArchive {
      * Writes the archive, which takes some seconds. Does nothing if no class list was recorded, or if another process
      * is writing the archive or has done so.
      *
-     * @param required a class that every representative run loads; a list without it is not used
+     * @param required a class that every representative run loads; a class list without it is not used
      * @param err receives a line if the archive cannot be written
      * @param announce whether to say on {@code err} what the user is waiting for
      */
@@ -140,7 +140,7 @@ public final class CdsArchive {
                 if (status == 0) {
                     publish(dump);
                 } else if (status < SIGNALLED) {
-                    // Without this marker, every run would spend seconds on the same failure.
+                    // An empty archive marks the failure. Without it, every run would spend seconds on failing again.
                     Files.createFile(file);
                     err.println("aitta: 'java -Xshare:dump' failed with exit code " + status + ", so Aitta"
                             + " starts more slowly. To try again, delete " + file);
@@ -151,7 +151,7 @@ public final class CdsArchive {
         }
     }
 
-    /** Returns the exit code of the JVM that writes the archive. */
+    /** Writes the archive in a child JVM, and returns that JVM's exit code. */
     private static int dump(Path classList, Path archive) throws IOException, InterruptedException {
         var command = new ArrayList<>(Jvm.command());
         // Only with G1 does the archive include heap objects. Since JDK 19 the other collectors can load them.
@@ -182,7 +182,7 @@ public final class CdsArchive {
         Files.move(dump, file, StandardCopyOption.ATOMIC_MOVE);
     }
 
-    /** Also deletes the temporary files of other processes, which may have been killed. */
+    /** Deletes the archive's temporary files, including those that killed processes have left behind. */
     private void deleteTemporaryFiles() throws IOException {
         try (var files = Files.newDirectoryStream(file.getParent(), file.getFileName() + ".*.tmp")) {
             for (Path temporary : files) {

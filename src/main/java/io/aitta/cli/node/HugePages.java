@@ -11,7 +11,10 @@ public final class HugePages {
 
     private HugePages() {}
 
-    /** Empty if the system does not support huge pages. The JVM accepts the option only on Linux. */
+    /**
+     * Returns the option, or an empty list if the system does not support huge pages. The JVM accepts the option only
+     * on Linux.
+     */
     public static List<String> option() {
         try {
             return Files.readString(STATE).contains("[never]") ? List.of() : List.of("-XX:+UseTransparentHugePages");

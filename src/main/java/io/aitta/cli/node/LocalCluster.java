@@ -31,18 +31,22 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Runs nodes as processes on this machine, and stops them when this process exits: {@link #close()} does so normally, a
- * shutdown hook after a signal, and the nodes themselves if this process was killed.
+ * Runs nodes as processes on this machine, and makes sure that they stop when this process exits. Normally
+ * {@link #close()} stops them. After a signal, a shutdown hook does. If this process is killed, the nodes notice and
+ * stop themselves.
  */
 public final class LocalCluster implements AutoCloseable {
     private static final Duration STOP_LIMIT = Duration.ofSeconds(20);
-    /** The exit codes after SIGTERM, SIGKILL, and SIGTERM while the JVM starts. Users send these to try out a failover. */
+    /**
+     * The exit codes after SIGTERM (0), SIGKILL (137), and SIGTERM while the JVM starts (143). They do not count as
+     * crashes, because users send these signals to try out a failover.
+     */
     private static final Set<Integer> STOPPED_BY_USER = Set.of(0, 128 + 9, 128 + 15);
 
     private static final int LOG_TAIL_LINES = 20;
     /**
-     * Makes a node ignore Ctrl-C, which a terminal sends to all of its processes. A JVM keeps ignoring a
-     * signal that was ignored when it started.
+     * A command prefix that makes a node ignore Ctrl-C, which a terminal sends to all of its foreground processes. A
+     * JVM keeps ignoring a signal that was ignored when it started.
      */
     private static final List<String> WITHOUT_CTRL_C =
             List.of("/bin/sh", "-c", "trap '' INT; exec \"$@\"", "aitta-node");
@@ -76,7 +80,11 @@ public final class LocalCluster implements AutoCloseable {
         }
     }
 
-    /** Starts the nodes. Each gets its own command and its own arguments of {@code serve}. */
+    /**
+     * Starts the nodes.
+     *
+     * @param command returns the command that launches a node's JVM. The arguments of {@code serve} are appended to it
+     */
     public synchronized void start(Function<NodePlan, List<String>> command) {
         for (NodePlan node : plans) {
             if (!stopped) {
@@ -165,7 +173,10 @@ public final class LocalCluster implements AutoCloseable {
         return withLog(node, "stopped with exit code " + processes.get(node).exitValue());
     }
 
-    /** Does not name the log file, which is usually deleted by the time the user reads this. */
+    /**
+     * Appends the end of a node's log to a message. The log file is not named, because it is usually deleted by the
+     * time the user reads the message.
+     */
     private static String withLog(NodePlan node, String what) {
         return "node " + node.id() + " " + what + "; its log ends with:\n" + tail(node.log());
     }

@@ -12,7 +12,7 @@ import java.util.stream.IntStream;
  * One node of a quickstart cluster. Node i (zero-based) is named n(i+1), and its ports are offset by 10 * i from the
  * first node's.
  *
- * @param grpcPort the first of its ports
+ * @param grpcPort the first of the node's ports. The others follow in the order of {@link Port}
  */
 public record NodePlan(String id, int grpcPort, Path dataDir) {
     public static final String HOST = "127.0.0.1";

@@ -17,7 +17,7 @@ import java.util.function.Function;
  * command line computes itself are records or trees, with names in snake case.
  */
 public final class Json {
-    /** Initialized lazily, because it is slow to create and most commands print text. */
+    /** Holds the mapper, which is thus initialized lazily. It is slow to create, and most commands print text. */
     private static final class Records {
         private static final ObjectMapper MAPPER =
                 new ObjectMapper().setPropertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE);

@@ -5,8 +5,8 @@ import java.time.Duration;
 import java.util.function.Supplier;
 
 /**
- * Shows a status that changes. On a terminal, each status replaces the previous one. Elsewhere it is printed when it
- * has changed, so that a log has the history. Thread-safe.
+ * Shows a status that changes. On a terminal, each status replaces the previous one. Elsewhere a status is printed only
+ * if it has changed, so that a log has the history. Thread-safe.
  */
 public final class ProgressDisplay {
     private static final String ERASE_BELOW = "\u001b[J";

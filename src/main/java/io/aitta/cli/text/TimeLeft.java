@@ -39,7 +39,10 @@ public final class TimeLeft {
         }
     }
 
-    /** Returns whole seconds; empty in the first second, without recent progress, or if the total has been reached. */
+    /**
+     * Returns the estimated time until the progress reaches {@code total}, in whole seconds. Empty in the first second,
+     * without recent progress, or if the total has been reached.
+     */
     public Optional<Duration> until(long total) {
         if (samples.size() < 2 || done == samples.getFirst().done || done >= total) {
             return Optional.empty();

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * writes the simplest one for each type, which all later versions accept too.
  */
 public record Rdb(ValueType type, List<Element> elements) {
-    /** The newest servers whose encodings are known, for messages. */
+    /** The newest servers whose encodings this class can read, as text for error messages. */
     public static final String NEWEST_SERVERS = "Redis 8.8 and Valkey 9.1";
 
     private static final int STRING = 0;
@@ -43,7 +43,7 @@ public record Rdb(ValueType type, List<Element> elements) {
     private static final int EXPIRING_HASH = 24;
     private static final int EXPIRING_HASH_LISTPACK = 25;
 
-    /** A node of a list that holds one large item instead of a listpack. */
+    /** Marks a quicklist node that holds one large item instead of a listpack. */
     private static final int PLAIN_NODE = 1;
 
     private static final int VERSION_OF_REDIS_5 = 9;
@@ -63,10 +63,12 @@ public record Rdb(ValueType type, List<Element> elements) {
     }
 
     /**
-     * @param payload has a {@linkplain #hasValidChecksum valid checksum}, but may be hostile
-     * @param maxBytes what it may expand to
-     * @param memory is told what it expands to
-     * @throws IllegalArgumentException if it is malformed or too large
+     * Decodes a DUMP payload.
+     *
+     * @param payload must have a {@linkplain #hasValidChecksum valid checksum}, but may otherwise be malicious
+     * @param maxBytes the limit for the size of the decoded value
+     * @param memory is called with the size in bytes of each decoded item
+     * @throws IllegalArgumentException if the payload is malformed, or {@link TooLarge} if the value exceeds the limit
      */
     public static Rdb decode(ByteString payload, int maxBytes, LongConsumer memory) {
         var in = new RdbInput(payload.substring(0, payload.size() - FOOTER_BYTES), maxBytes, memory);
@@ -113,7 +115,7 @@ public record Rdb(ValueType type, List<Element> elements) {
 
     private static Stream<Element> expiringFields(RdbInput in, int encoding) {
         if (encoding == EXPIRING_HASH_OF_VALKEY) {
-            // -1 means never.
+            // Valkey stores the expiry time -1 for a field that never expires, where an element has 0.
             return in.lazily(() -> Element.field(in.string(), in.string(), Math.max(0, in.littleEndian(Long.BYTES))));
         }
         long firstMillis = in.littleEndian(Long.BYTES);
@@ -123,7 +125,7 @@ public record Rdb(ValueType type, List<Element> elements) {
                     .map(field -> Element.field(field.get(0), field.get(1), field.number(2)));
         }
         return in.lazily(() -> {
-            // 0 means never, and 1 is the first time.
+            // The expiry time is relative: 0 means never, and 1 means firstMillis, the earliest time in the hash.
             long offset = in.length();
             return Element.field(in.string(), in.string(), offset == 0 ? 0 : firstMillis + offset - 1);
         });
@@ -164,7 +166,7 @@ public record Rdb(ValueType type, List<Element> elements) {
         return out.littleEndian(crc(out.written()), Long.BYTES).written();
     }
 
-    /** Returns the RDB version that can read it. */
+    /** Writes a hash, and returns the lowest RDB version that has the encoding which was used. */
     private int writeHash(RdbOutput out) {
         var first = elements.stream()
                 .mapToLong(Element::expiresAtMillis)

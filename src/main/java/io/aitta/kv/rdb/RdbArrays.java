@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
-/** An array in RDB: the number of values, the index of the last insertion if there is one, and each value after its index and a tag. */
+/**
+ * Reads and writes a sparse array in RDB format: the number of values, the index of the last insertion if there is one,
+ * and then for each value its index, a type tag and its content.
+ */
 final class RdbArrays {
     static final int ENCODING = 28;
 
@@ -40,7 +43,10 @@ final class RdbArrays {
         };
     }
 
-    /** Redis stores a value as a double only if it is this text, which always has a point or an exponent. */
+    /**
+     * Restores the text of a value that Redis has stored as a double. Redis does that only if this formatting gives
+     * back the original text, which always has a decimal point or an exponent.
+     */
     private static String format(double number) {
         String text = number == 0 ? Double.toString(number) : Scores.format(number);
         return text.contains(".") || text.contains("e") ? text : text + ".0";

@@ -10,15 +10,18 @@ import java.io.UncheckedIOException;
 
 /** Reads a snapshot of a Redis server: the values of {@link Rdb}, each with its key, between records of metadata. */
 public final class RdbFile {
-    /** "REDIS" and four digits, or "VALKEY" and three. */
+    /** The file begins with "REDIS" and four digits, or with "VALKEY" and three digits. */
     private static final int HEADER_BYTES = 9;
 
-    /** Says what is wrong with a library of functions, and what to do. */
+    /** The error message for a library of Redis Functions, which Aitta cannot import. */
     public static final String NO_FUNCTIONS = "functions are not supported; turn them into scripts";
 
     private static final int MODULE_VALUE = 7;
 
-    /** In Redis, what a module has attached to the next key. In Valkey, slots that are being imported. */
+    /**
+     * An opcode with two meanings. In Redis it precedes metadata that a module has attached to the next key. In Valkey
+     * it precedes the slots that are being imported.
+     */
     private static final int KEY_METADATA_OR_SLOT_IMPORT = 0xf3;
 
     private static final int SLOT_SIZES = 0xf4;
@@ -33,13 +36,16 @@ public final class RdbFile {
 
     public interface Visitor {
         /**
-         * Must consume all elements of the value.
+         * Receives one key. Must consume all elements of the value, because they are read from the file on demand.
          *
-         * @param expiresAtMillis 0 for never; may be in the past
+         * @param expiresAtMillis in Unix milliseconds; 0 for never. May be in the past
          */
         void key(int database, ByteString key, long expiresAtMillis, Rdb.Unread value);
 
-        /** Gets what Aitta cannot store. The key is empty for a library of functions. */
+        /**
+         * Receives something that Aitta cannot store, and that the reader has skipped: a value of a module's type, or a
+         * library of functions. The key is empty for a library.
+         */
         void unsupported(int database, ByteString key, String problem);
     }
 
@@ -129,7 +135,9 @@ public final class RdbFile {
         expiresAtMillis = 0;
     }
 
-    /** The module's id, and then items that each begin with their kind, up to kind 0. */
+    /**
+     * Skips a module's data: the module's id, and then items that each begin with a type code. Code 0 ends the data.
+     */
     private void skipModuleData() {
         skipNumbers(1);
         for (int kind = (int) in.length(); kind != 0; kind = (int) in.length()) {

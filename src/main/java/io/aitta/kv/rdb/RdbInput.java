@@ -26,7 +26,7 @@ final class RdbInput {
     private final LongConsumer memory;
     private long budget;
 
-    /** Is asked for each byte once, in order. */
+    /** Supplies the input. Each byte is requested once, in order, so a source may ignore the position. */
     interface Source {
         ByteString read(long position, int count);
     }
@@ -47,12 +47,15 @@ final class RdbInput {
         this.memory = memory;
     }
 
-    /** The input for a container within this one. */
+    /** Returns a reader for a container, such as a listpack, that was read from this input as a string. */
     RdbInput nested(ByteString container) {
         return new RdbInput(container, budget + container.size(), bytes -> {});
     }
 
-    /** Accounts for an item of the result. */
+    /**
+     * Charges a decoded item to the size budget, and returns the item. Throws {@link Rdb.TooLarge} if the budget is
+     * exceeded.
+     */
     ByteString charge(ByteString item) {
         budget -= item.size() + ITEM_OVERHEAD;
         if (budget < 0) {
@@ -72,12 +75,12 @@ final class RdbInput {
         return (int) bigEndian(1);
     }
 
-    /** Unsigned. */
+    /** Reads an unsigned big-endian number of {@code size} bytes. */
     long bigEndian(int size) {
         return Elements.numberAt(take(size), 0, size);
     }
 
-    /** Signed. */
+    /** Reads a signed little-endian number of {@code size} bytes. */
     long littleEndian(int size) {
         return Long.reverseBytes(bigEndian(size)) >> Long.SIZE - size * Byte.SIZE;
     }
@@ -86,7 +89,10 @@ final class RdbInput {
         return length(unsignedByte());
     }
 
-    /** The two highest bits choose between 6 bits, 14 bits, and 32 or 64 bits. */
+    /**
+     * Reads the rest of a length. The two highest bits of its first byte choose between 6 bits, 14 bits, and 32 or 64
+     * bits.
+     */
     private long length(int first) {
         checkArgument(first <= 0x81, "a length is invalid");
         return switch (first >> 6) {
@@ -96,14 +102,14 @@ final class RdbInput {
         };
     }
 
-    /** Reads a count, and then that many things. */
+    /** Reads a count, and then calls {@code readOne} that many times. */
     void repeat(Runnable readOne) {
         for (long left = length(); left != 0; left--) {
             readOne.run();
         }
     }
 
-    /** Reads a count now, and that many things as the stream is consumed. */
+    /** Reads a count now, and returns a stream that calls {@code readOne} that many times as it is consumed. */
     <T> Stream<T> lazily(Supplier<T> readOne) {
         long count = length();
         checkArgument(count >= 0, "a length is invalid");
@@ -167,12 +173,15 @@ final class RdbInput {
         return items;
     }
 
-    /** Each item of a listpack ends with its own size, in 7 bits per byte. The limits are Redis's. */
+    /**
+     * The size of the back length with which each item of a listpack ends. The back length encodes the item's size in 7
+     * bits per byte. The thresholds are the ones that Redis uses.
+     */
     static int backLengthBytes(int size) {
         return size <= 127 ? 1 : size < 16_383 ? 2 : size < 2_097_151 ? 3 : 4;
     }
 
-    /** The number of leading one bits chooses the encoding. */
+    /** Reads an item of a listpack. The number of leading one bits in its first byte chooses the encoding. */
     private ByteString listpackItem(int first) {
         return switch (Integer.numberOfLeadingZeros(~(first << 24))) {
             case 0 -> decimal(first);
@@ -189,7 +198,7 @@ final class RdbInput {
         };
     }
 
-    /** Each item begins with the size of the previous one, in one byte or five. */
+    /** Reads a ziplist. Each item begins with the size of the previous item, in one byte or five, which is skipped. */
     List<ByteString> ziplist() {
         var in = nested(string());
         in.take(ZIPLIST_HEADER);

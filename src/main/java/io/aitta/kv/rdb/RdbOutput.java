@@ -44,7 +44,11 @@ final class RdbOutput {
         things.forEach(writeOne);
     }
 
-    /** @param items byte strings, and integers that are not negative */
+    /**
+     * Writes a listpack.
+     *
+     * @param items each a {@link ByteString}, or an {@link Integer} that is not negative
+     */
     void listpack(List<Object> items) {
         var body = new RdbOutput();
         items.forEach(body::listpackItem);

@@ -15,11 +15,12 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * A stream in RDB: nodes of entries, counters, and groups. A node is a listpack whose entries are relative to a master
- * id and may share its field names.
+ * Reads and writes a stream in RDB format: nodes of entries, then counters, then consumer groups. A node is a listpack.
+ * Its entries store their ids relative to the node's master id, and may share the field names of the node's master
+ * entry.
  */
 final class RdbStreams {
-    // The encodings, by the release that introduced them.
+    // The RDB types of streams, each named after the Redis release that introduced it.
     static final int REDIS_5 = 15;
     static final int REDIS_7 = 19;
     static final int REDIS_7_2 = 21;
@@ -46,7 +47,7 @@ final class RdbStreams {
         String last = id(in.length(), in.length());
         String maxDeleted = id(0, 0);
         if (encoding >= REDIS_7) {
-            id(in.length(), in.length()); // the first entry's
+            id(in.length(), in.length()); // skips the id of the first entry
             maxDeleted = id(in.length(), in.length());
             added = in.length();
         }
@@ -92,7 +93,7 @@ final class RdbStreams {
             if ((flags & SAME_FIELDS) != 0) {
                 names.forEach(name -> fields.addAll(List.of(in.charge(name), next(items))));
             }
-            next(items); // the number of items, for iterating backwards
+            next(items); // skips the entry's item count, which serves backward iteration
             if ((flags & DELETED) == 0) {
                 elements.add(Element.of("entry", id).and(fields));
             }
@@ -121,7 +122,7 @@ final class RdbStreams {
             in.repeat(() -> {
                 String id = rawId(in);
                 checkArgument(deliveries.containsKey(id), "a released entry is not pending");
-                // Any number that increases will do for the order.
+                // The entries come in release order, so any increasing number, such as the list's size, preserves it.
                 elements.add(
                         Element.of("released", group, id, deliveries.remove(id).get(1), elements.size()));
             });
@@ -193,7 +194,10 @@ final class RdbStreams {
         out.length(settings.number(3)).length(settings.number(4));
     }
 
-    /** A node with one entry: a master entry without fields, then the flags, the id's offsets and the fields. */
+    /**
+     * Writes a node with a single entry. Its listpack has a master entry without fields, and then the entry: its flags,
+     * the offsets of its id from the master id (both 0), its fields, and its item count.
+     */
     private static void writeNode(RdbOutput out, Element entry) {
         var fields = entry.from(2);
         var items = new ArrayList<Object>(List.of(1, 0, 0, 0, 0, 0, 0, fields.size() / 2));

@@ -4,11 +4,15 @@ import io.aitta.common.SizeLimits;
 import io.aitta.proto.v1.RedisReply;
 
 /**
- * Collects a reply that may have very many elements. That of a plain read is {@link ReplyPacker packed} as it grows. In a
- * transaction or script it stays objects, which count toward the limit.
+ * Collects a reply that may have very many elements. The reply to a plain read is {@linkplain ReplyPacker packed}
+ * (serialized) in chunks as it grows. In a write, transaction or script, the elements stay objects, and their heap size
+ * counts toward the reply's size limit.
  */
 public final class Aggregate {
-    /** What an item costs besides its bytes. It bounds the number of small items. */
+    /**
+     * The bytes that are counted for each item in addition to its content, so that a byte limit also bounds the number
+     * of tiny items.
+     */
     public static final int ITEM_BYTES = 16;
 
     private final Invocation call;
@@ -23,9 +27,9 @@ public final class Aggregate {
     }
 
     /**
-     * Adds an item, such as a member with its score.
+     * Adds the elements of one item, such as a member and its score.
      *
-     * @return true, so that it can be a visitor
+     * @return always true, so that a visitor can return the result to continue
      */
     public boolean add(RedisReply... elements) {
         if (packer != null && bytes >= SizeLimits.FIELDS_READ) {
@@ -43,7 +47,7 @@ public final class Aggregate {
         return true;
     }
 
-    /** The reply, without the elements that were packed. */
+    /** Returns the reply without its packed elements, which the {@link ReplyPacker} keeps. */
     public RedisReply build() {
         var rest = reply.build();
         if (packer != null && packer.hasPacked()) {

@@ -6,12 +6,15 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 
-/** The arguments of a Redis command, of which the first is its name. Methods throw {@link RedisException}. */
+/**
+ * The arguments of a Redis command. Position 0 is the command's name. Methods throw {@link RedisException} for an
+ * invalid argument.
+ */
 public class Arguments {
     private final String name;
     private final List<ByteString> arguments;
 
-    /** @param name of the command, in lower case */
+    /** @param name the command's name, in lower case */
     public Arguments(String name, List<ByteString> arguments) {
         this.name = name;
         this.arguments = arguments;
@@ -44,7 +47,11 @@ public class Arguments {
                 .orElseThrow(() -> new RedisException("ERR value is not an integer or out of range"));
     }
 
-    /** @param error the reply if the argument is smaller, or is not an integer */
+    /**
+     * Reads an integer with a lower bound.
+     *
+     * @param error the error reply if the argument is below {@code min}, or is not an integer
+     */
     public long atLeast(int position, long min, String error) {
         long number = Numbers.read(bytes(position)).orElse(Long.MIN_VALUE);
         if (number < min) {
@@ -58,7 +65,10 @@ public class Arguments {
         return atLeast(position, 0, "ERR value is out of range, must be positive");
     }
 
-    /** Reads an integer whose sign is an option, so that its absolute value must exist. */
+    /**
+     * Reads an integer whose sign selects a mode, such as the count of LREM. Rejects {@link Long#MIN_VALUE}, which has
+     * no absolute value.
+     */
     public long negatable(int position) {
         long number = integer(position);
         if (number == Long.MIN_VALUE) {
@@ -68,7 +78,10 @@ public class Arguments {
         return number;
     }
 
-    /** Returns which of the words an argument is. Any other is a syntax error. */
+    /**
+     * Returns the index in {@code words} of the argument at a position, ignoring the argument's case. Any other
+     * argument is a syntax error.
+     */
     public int choice(int position, String... words) {
         int index = Arrays.asList(words).indexOf(word(position));
         if (index < 0) {
@@ -77,13 +90,16 @@ public class Arguments {
         return index;
     }
 
-    /** Returns whether there is an argument at a position. If so, it must be this option, and the last argument. */
+    /**
+     * Returns whether an optional last argument, such as WITHSCORES, is given at a position. Any other argument at or
+     * after that position is a syntax error.
+     */
     public boolean endsWithOption(int position, String option) {
         requireAtMost(position + 1);
         return position < size() && choice(position, option) == 0;
     }
 
-    /** @param arity as in Redis: the number of arguments with the name, or if negative, their minimum */
+    /** @param arity as in Redis: the number of arguments, including the command's name. -N means at least N */
     public boolean hasArity(int arity) {
         return arity >= 0 ? size() == arity : size() >= -arity;
     }

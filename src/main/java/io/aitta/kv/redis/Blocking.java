@@ -8,20 +8,26 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * What a blocking command waits for. The command's function is one attempt, as inside MULTI: if it finds nothing, it
- * writes nothing and replies with nil or a nil array. The primary then repeats it when one of its keys changes.
+ * What a blocking command waits for. The implementation of such a command makes a single attempt, as it would inside
+ * MULTI: if it finds nothing, it writes nothing and replies with nil or a nil array. The primary then repeats the
+ * attempt whenever one of the command's keys changes.
  *
  * @param timeoutMillis 0 to wait forever
  * @param type another attempt may succeed when one of the keys holds this type
- * @param group commands with the same type and group compete for elements. Empty for XREAD, which takes none
+ * @param group the consumer group of XREADGROUP, or an empty string for the pops. Commands with the same type and group
+ *     compete for elements. Absent for XREAD, which consumes nothing
  */
 public record Blocking(long timeoutMillis, List<ByteString> keys, ValueType type, Optional<ByteString> group) {
-    /** Whether an attempt has found nothing. */
+    /** Whether a reply shows that an attempt has found nothing. */
     public static boolean isNil(RedisReply reply) {
         return reply.getKind() == RedisReply.Kind.NIL || reply.getKind() == RedisReply.Kind.NIL_ARRAY;
     }
 
-    /** @param timeoutPosition that of a number of seconds; -1 for the last argument */
+    /**
+     * Returns a function that reads from a blocking pop's arguments what the pop waits for.
+     *
+     * @param timeoutPosition the position of the timeout, which is in seconds; -1 for the last argument
+     */
     public static Function<Arguments, Optional<Blocking>> on(Keys keys, int timeoutPosition, ValueType type) {
         return call -> {
             var seconds = call.bytes(Math.floorMod(timeoutPosition, call.size()));

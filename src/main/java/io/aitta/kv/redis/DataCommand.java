@@ -19,29 +19,33 @@ public final class DataCommand {
     /** What a command does to its keys. */
     public enum Access {
         READ,
-        /** Only reads and returns the value of its key. The store batches such reads. */
+        /** Reads nothing but the string values of its keys, as GET does. The store batches such reads. */
         READ_VALUE,
         /** Writes, but cannot make the data larger, so it is allowed when a disk is nearly full. */
         SHRINK,
         GROW,
-        /** Changes the state of the table instead of keys, so it needs the role admin. It must reject nested calls. */
+        /**
+         * Changes the state of the table instead of keys, so the caller needs the role admin. The command itself must
+         * reject a call from a transaction or script.
+         */
         ADMIN
     }
 
     /**
-     * How a command is divided if its keys have several slots of a sharded table. Each key takes the arguments up to the next key with
-     * it. The replies are merged: see {@link Replies#merge}.
+     * How a command is divided if its keys are in several slots of a sharded table. Each part gets one key and the
+     * arguments up to the next key: {@code MSET a 1 b 2} becomes {@code MSET a 1} and {@code MSET b 2}.
+     * {@link Replies#merge} combines the replies.
      */
     public enum Split {
-        /** It is rejected instead. */
+        /** The command is not divided. Keys in several slots are rejected with CROSSSLOT. */
         NEVER,
         /** One command for each key, in order. */
         BY_KEY
     }
 
     /**
-     * Validates the arguments and returns the action to run. The receiving node also calls this and discards the
-     * result, so invalid arguments are rejected before they cost a message or a log entry.
+     * Validates a command's arguments and returns the action to run. The node that receives the command also calls this
+     * and discards the action, so that invalid arguments are rejected before they cost a message or a log entry.
      */
     @FunctionalInterface
     public interface Definition {
@@ -49,7 +53,9 @@ public final class DataCommand {
     }
 
     /**
-     * Throws {@link Rejected} or {@link RedisException} only before its first write, since MULTI does not roll back.
+     * Runs a command on the keys. An action may throw {@link Rejected} or {@link RedisException} only before its first
+     * write, because MULTI does not roll back a failed command. Only a {@linkplain RedisException#limit limit} may be
+     * thrown later, because it undoes the whole operation.
      */
     @FunctionalInterface
     public interface Action {
@@ -65,7 +71,7 @@ public final class DataCommand {
     private final Definition definition;
     private final Feature feature;
 
-    /** Null if the command never blocks. */
+    /** Reads from a call's arguments what the call waits for; null if the command never blocks. */
     private final Function<Arguments, Optional<Blocking>> blocking;
 
     DataCommand(
@@ -88,12 +94,12 @@ public final class DataCommand {
         this.feature = feature;
     }
 
-    /** In lower case. */
+    /** The command's name, in lower case. */
     public String name() {
         return name;
     }
 
-    /** The number of arguments, including the command's name; -N: at least N. */
+    /** The number of arguments, including the command's name. -N means at least N. */
     public int arity() {
         return arity;
     }
@@ -118,7 +124,10 @@ public final class DataCommand {
         return blocking != null;
     }
 
-    /** What a call with {@link #check valid} arguments waits for if it finds nothing; empty if it does not wait. */
+    /**
+     * What a call waits for if it finds nothing; empty if the call does not block. The arguments must have passed
+     * {@link #check}.
+     */
     public Optional<Blocking> blocking(Arguments call) {
         return mayBlock() ? blocking.apply(call) : Optional.empty();
     }
@@ -141,7 +150,11 @@ public final class DataCommand {
         RedisException.requireEnabled(feature, clusterVersion, name);
     }
 
-    /** @throws RedisException if the arguments are invalid, whatever the keys hold */
+    /**
+     * Validates a call without running it.
+     *
+     * @throws RedisException if the arguments are invalid regardless of what the keys hold
+     */
     public void check(RedisCommand command, TableSettings table, long nowMillis) {
         prepare(command, table, nowMillis, false, null, bytes -> {});
     }

@@ -80,33 +80,37 @@ public final class DataCommands {
         return Collections.unmodifiableCollection(COMMANDS.values());
     }
 
-    /** @param name of a command that exists, in lower case */
+    /** @param name the lower-case name of a command, which must exist */
     public static DataCommand named(String name) {
         return Objects.requireNonNull(COMMANDS.get(ByteString.copyFromUtf8(name)), name);
     }
 
-    /** @param name in lower case */
+    /** @param name a command's name, in lower case */
     public static Optional<DataCommand> find(String name) {
         return Optional.ofNullable(COMMANDS.get(ByteString.copyFromUtf8(name)));
     }
 
-    /** Null if there is no such command. */
+    /**
+     * Looks up a command by the first argument, which must be in lower case. Returns null if there is no such command.
+     */
     public static DataCommand find(RedisCommand command) {
         return command.getArgumentsCount() == 0 ? null : COMMANDS.get(command.getArguments(0));
     }
 
-    /** The keys that a command declares. It must exist. */
+    /** The keys among a command's arguments. The command must exist. */
     public static List<ByteString> keysOf(RedisCommand command) {
         return Lists.transform(find(command).keyPositions(command), command::getArguments);
     }
 
-    /** What a command that exists, and has valid arguments, waits for; empty if it does not block. */
+    /**
+     * What a command waits for; empty if it does not block. The command must exist, and its arguments must be valid.
+     */
     public static Optional<Blocking> blocking(RedisCommand command) {
         var definition = find(command);
         return definition.blocking(new Arguments(definition.name(), command.getArgumentsList()));
     }
 
-    /** Whether all commands of a request exist, and there is exactly one unless it is a transaction. */
+    /** Whether all commands of a request exist, and the request is either a transaction or has exactly one command. */
     public static boolean isComplete(RedisRequest request) {
         for (var command : request.getCommandsList()) {
             if (find(command) == null) {
@@ -124,11 +128,12 @@ public final class DataCommands {
     }
 
     /**
-     * Runs a {@link #isComplete complete} request. The error of a command is its reply, and does not stop a
-     * transaction, unless it is a {@link RedisException#limit limit}.
+     * Runs a {@linkplain #isComplete complete} request. An error of a command becomes that command's reply, and a
+     * transaction continues after it. Only a {@linkplain RedisException#limit limit} aborts the request.
      *
-     * @param packer gets the first elements of a large reply to a single command; null to keep all in the reply
-     * @throws Rejected if the request exceeds a limit. The caller must undo its writes
+     * @param packer receives the first elements of a large reply to a single command; null to keep all elements in the
+     *     reply
+     * @throws Rejected if the request exceeds a limit. The caller must then undo the request's writes
      */
     public static RedisReply run(RedisRequest request, KeySpace keys, ReplyPacker packer) throws Rejected {
         try {
@@ -145,7 +150,7 @@ public final class DataCommands {
         int maxBytes = KeySpace.maxBytes(request.getTable());
         if (!request.getTransaction()) {
             var reply = run(request.getCommands(0), request.getTable(), keys, false, packer);
-            // Without a packer it runs on the primary, where its reply is logged.
+            // Without a packer, the command runs on the primary, and its reply must fit into a log entry.
             if (packer == null && Replies.heapBytes(reply) > maxBytes) {
                 throw Rejected.replyTooLarge(maxBytes);
             }
@@ -179,9 +184,10 @@ public final class DataCommands {
     }
 
     /**
-     * Runs a command that exists, as part of a larger operation. Its reply may be an error.
+     * Runs a command as part of a larger operation, such as a transaction or script. The command must exist. Its reply
+     * may be an error.
      *
-     * @throws RedisException only for a {@link RedisException#limit limit}, which must abort that operation
+     * @throws RedisException only for a {@linkplain RedisException#limit limit}, which must abort the whole operation
      */
     public static RedisReply runNested(RedisCommand command, TableSettings table, KeySpace keys) {
         keys.checkTime();
@@ -208,7 +214,10 @@ public final class DataCommands {
         }
     }
 
-    /** Throws a limit, so that neither EXEC nor a script's pcall can continue after it. */
+    /**
+     * Converts an error into a reply. A {@linkplain RedisException#limit limit} is thrown again instead, so that
+     * neither EXEC nor a script's pcall can continue after it.
+     */
     public static RedisReply replyUnlessLimit(RedisException error) {
         if (error.isLimit()) {
             throw error;

@@ -26,14 +26,16 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Commands that copy values of any type. DUMP and RESTORE use Redis's format, and are limited to one operation. DUMPPART
- * and RESTOREPART are Aitta's own, and copy a collection of any size as {@link Element}s. Clients never write stored
- * rows, so no input can make a collection inconsistent.
+ * Commands that copy values of any type. DUMP and RESTORE use Redis's format, and work only for values that fit into
+ * one operation. DUMPPART and RESTOREPART are Aitta's own, and copy a collection of any size in parts, as
+ * {@link Element}s. Clients supply elements and never raw rows, so no input can make a collection inconsistent.
  */
 public final class DumpCommands {
     private static final String EVENT = "restore";
 
-    /** The items that precede the fields of a stream's entry. */
+    /**
+     * The bytes allowed for the two items that precede the fields in the element of a stream entry: "entry" and the id.
+     */
     private static final int ENTRY_ID_BYTES = 64;
 
     private DumpCommands() {}
@@ -110,8 +112,9 @@ public final class DumpCommands {
     }
 
     /**
-     * DUMPPART key type cursor [count [BYSCORE]]. The reply is the next cursor, empty at the end, and the elements. BYSCORE
-     * orders a sorted set for display. A copy must not use it, because it misses members whose scores fall meanwhile.
+     * {@code DUMPPART key type cursor [count [BYSCORE]]}. The reply has the next cursor, which is empty after the last
+     * part, followed by the elements. BYSCORE orders a sorted set by score, for display. It must not be used to copy
+     * the set, because the iteration misses a member whose score is lowered past the cursor between two calls.
      */
     private static Action dumpPart(Invocation call) {
         var type = collectionType(call, 2);
@@ -138,10 +141,12 @@ public final class DumpCommands {
     }
 
     /**
-     * RESTOREPART key ttl type offset NX|REPLACE [ABSTTL] (count item ...) ..., which is idempotent. The part with offset 0 creates
-     * the key. The reply is 0 if NX has kept the key, or if a later part does not find it. But a later part of a hash
-     * creates it again, because the fields of the earlier parts may all have expired. With ABSTTL, ttl is a Unix
-     * time in milliseconds; if it has passed, the key is deleted and the reply is 0.
+     * {@code RESTOREPART key ttl type offset NX|REPLACE [ABSTTL] (count item ...) ...}. The command is idempotent. The
+     * part with offset 0 creates the key. With ABSTTL, ttl is a Unix time in milliseconds.
+     *
+     * <p>The reply is 1 if the part is stored. It is 0 if NX has kept an existing key, if a later part finds the key
+     * missing, or if the expiry time has passed, in which case the key is deleted. A later part of a hash creates a
+     * missing key again, because the fields of the earlier parts may all have expired.
      */
     private static Action restorePart(Invocation call) {
         var key = call.bytes(1);

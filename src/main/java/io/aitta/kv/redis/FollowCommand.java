@@ -22,7 +22,10 @@ import java.util.List;
  * Each form may end with {@code KEY key}, which selects the partition of that key. A sharded table requires this.
  */
 final class FollowCommand {
-    /** Each replica keeps the run in memory. */
+    /**
+     * The limit for the name of a run, which identifies an import. It is small because each replica keeps the name in
+     * memory.
+     */
     private static final int MAX_RUN_BYTES = 64;
 
     private FollowCommand() {}
@@ -37,7 +40,11 @@ final class FollowCommand {
         return call.size() >= 4 && call.word(call.size() - 2).equals("KEY");
     }
 
-    /** @param hasKey whether the call selects a partition */
+    /**
+     * Rejects a call that is part of a transaction or script, or that does not select a partition of a sharded table.
+     *
+     * @param hasKey whether the call has a key that selects a partition
+     */
     static void requireAlone(Invocation call, boolean hasKey) {
         if (call.isNested()) {
             throw new RedisException("ERR " + call.word(0) + " can be part of no transaction or script");
@@ -54,14 +61,14 @@ final class FollowCommand {
         var action = subcommand(call, call.size() - (hasKey ? 2 : 0));
         return keys -> {
             if (hasKey) {
-                // No row of the key is read, so nothing else would redirect the command after a split.
+                // The command reads no row of the key, so without this check nothing would redirect it after a split.
                 WrongPartition.check(RowLayout.value(call.bytes(call.size() - 1)), keys.slots());
             }
             return action.run(keys);
         };
     }
 
-    /** @param size the number of arguments before KEY */
+    /** @param size the number of arguments, not counting a final {@code KEY key} */
     private static Action subcommand(Invocation call, int size) {
         return switch (call.word(1)) {
             case "START" -> start(require(call, size == 4));

@@ -20,7 +20,7 @@ public final class Glob {
     public static final Glob ALL = new Glob(new byte[] {'*'});
 
     private final byte[] pattern;
-    /** The bytes that match at each position; null stands for a star. */
+    /** For each element of the pattern, the set of byte values that it matches; null stands for {@code *}. */
     private final List<BitSet> elements = new ArrayList<>();
 
     /** @throws RedisException if the pattern is too long */
@@ -34,7 +34,7 @@ public final class Glob {
         }
     }
 
-    /** Reads the element at a position, and returns the position after it. */
+    /** Parses the pattern's element at position {@code p}, and returns the position after that element. */
     private int read(int p) {
         if (pattern[p] == '*') {
             elements.add(null);

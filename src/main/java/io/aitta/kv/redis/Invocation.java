@@ -15,12 +15,15 @@ import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 
-/** A command's arguments, with the settings of its table and the time. Methods throw {@link RedisException}. */
+/**
+ * One call of a command: its arguments, the settings of its table, the current time, and the accounting of the memory
+ * that it uses. Methods throw {@link RedisException}.
+ */
 public final class Invocation extends Arguments {
-    /** How much a command reads for a sample or a page. */
+    /** The number of bytes that a command reads for a sample (MEMORY USAGE), or collects in one pass (SUNION). */
     public static final int SAMPLE_BYTES = 4 << 20;
 
-    /** The approximate memory of an open collection. */
+    /** The approximate heap size of an open collection, in bytes. */
     private static final int OPERAND_BYTES = 256;
 
     private final RedisCommand command;
@@ -35,7 +38,7 @@ public final class Invocation extends Arguments {
 
     /**
      * @param packer null if the reply must not be packed
-     * @param memory see {@link KeySpace#hold}
+     * @param memory is called with the bytes that the command keeps in memory: see {@link KeySpace#hold}
      */
     Invocation(
             String name,
@@ -67,43 +70,55 @@ public final class Invocation extends Arguments {
         return table;
     }
 
-    /** Whether a command that Redis counts as a write must abort transactions that watch the key, even if nothing changes. */
+    /**
+     * Whether a command that Redis counts as a write must abort transactions that WATCH the key, even if the command
+     * changes nothing. An example is EXPIRE with the time that the key has already.
+     */
     public boolean isWatchStrict() {
         return Feature.STRICT_WATCH.isEnabledAt(table.getClusterVersion());
     }
 
-    /** The time to live of a new key, unless the command specifies one; 0 if it never expires. */
+    /** The time to live of a new key if the command specifies none, in milliseconds; 0 if such keys never expire. */
     public long defaultTimeToLiveMillis() {
         return table.getDefaultTimeToLiveMillis();
     }
 
-    /** Rejects an option of an older command until the cluster version has {@link Feature#REDIS_8}. */
+    /**
+     * Rejects an option that Redis 8 added to an older command, unless the cluster version enables
+     * {@link Feature#REDIS_8}.
+     */
     public void requireRedis8(String option) {
         RedisException.requireEnabled(Feature.REDIS_8, table.getClusterVersion(), option);
     }
 
-    /** Opens the collection whose key is at a position. */
+    /** Opens the collection whose key is the argument at {@code position}. */
     public Elements open(KeySpace keys, int position, ValueType type) throws Rejected {
         return Elements.open(keys, bytes(position), type, defaultTimeToLiveMillis());
     }
 
-    /** Begins the collection that will replace the key at a position. */
+    /** Returns an empty collection that, when saved, replaces whatever the key at {@code position} holds. */
     public Elements replace(KeySpace keys, int position, ValueType type) {
         return Elements.replace(keys, bytes(position), type, defaultTimeToLiveMillis());
     }
 
-    /** Accounts for an element that the command keeps in memory, and returns it. Call this before the first write. */
+    /**
+     * Accounts for an element that the command keeps in memory, and returns the element. Throws if the total exceeds
+     * {@link #maxBytes}, so call this before the command's first write.
+     */
     public ByteString hold(ByteString element) {
         charge(Replies.ELEMENT_BYTES + element.size());
         return element;
     }
 
-    /** Reports that the command no longer keeps what it has held so far. */
+    /** Resets the total of {@link #hold} and {@link #holdOperand}, because the command has dropped what it held. */
     public void releaseHeld() {
         heldBytes = 0;
     }
 
-    /** Accounts for one of many collections that are open at the same time, whose key is at a position. */
+    /**
+     * Accounts for the memory of an open collection, whose key is the argument at {@code position}. For commands such
+     * as SUNION, which keep any number of collections open at the same time.
+     */
     public void holdOperand(KeySpace keys, int position) {
         // An open collection refers to its header, and has a decoded copy of the rows that are packed there.
         var header = keys.get(bytes(position)).orElse(StoredValue.getDefaultInstance());
@@ -123,12 +138,18 @@ public final class Invocation extends Arguments {
         return KeySpace.maxBytes(table);
     }
 
-    /** An entry of a stream must fit into a reply, and into the request that restores it. */
+    /**
+     * The size limit for one entry of a stream, in bytes. It is half of {@link #maxBytes}, because an entry must fit
+     * into a reply, and into the request that restores it.
+     */
     public int maxEntryBytes() {
         return maxBytes() / 2;
     }
 
-    /** Accounts for a part of a reply that is not packed, and returns it. */
+    /**
+     * Accounts for a part of a reply that is not packed, and returns the part. Throws if the reply exceeds
+     * {@link #maxBytes}.
+     */
     public RedisReply holdReply(RedisReply part) {
         long bytes = Replies.ELEMENT_BYTES + Replies.heapBytes(part);
         replyBytes += bytes;
@@ -139,17 +160,17 @@ public final class Invocation extends Arguments {
         return part;
     }
 
-    /** Whether {@link #holdReply} would accept a further part. */
+    /** Whether {@link #holdReply} would accept this part in addition to the earlier parts. */
     public boolean fitsReply(RedisReply part) {
         return replyBytes + Replies.ELEMENT_BYTES + Replies.heapBytes(part) <= maxBytes();
     }
 
-    /** Null if the reply must not be packed. */
+    /** The packer for a large reply; null if the reply must not be packed. */
     ReplyPacker packer() {
         return packer;
     }
 
-    /** The number of fields in a page of a hash; 0 if all are wanted. */
+    /** The maximum number of fields to return when a hash is read in pages, for HSCAN; 0 to return all fields. */
     public int pageSize() {
         return command.getMaxItems();
     }
@@ -159,7 +180,7 @@ public final class Invocation extends Arguments {
         return command.hasCursor() ? command.getCursor() : null;
     }
 
-    /** Checks the length of a key. Unlike in Redis, it must have at least one byte. */
+    /** Checks the length of the key at a position. Unlike in Redis, a key must have at least one byte. */
     void checkKey(int position) {
         if (bytes(position).isEmpty()) {
             throw RedisException.limit("a key has at least one byte");
@@ -167,7 +188,7 @@ public final class Invocation extends Arguments {
         limited(position, "key", table.getMaxKeyBytes());
     }
 
-    /** Returns an argument that will be stored as a value. */
+    /** Returns an argument that will be stored as a value, after checking it against the table's size limit. */
     public ByteString newValue(int position) {
         return limited(position, "string", table.getMaxValueBytes());
     }
@@ -176,12 +197,18 @@ public final class Invocation extends Arguments {
         return IntStream.range(position, size()).mapToObj(this::newValue).toList();
     }
 
-    /** Returns an argument that will be the name of a field. gRPC, which restores backups, has the same limit. */
+    /**
+     * Returns an argument that will be the name of a hash field, after checking its size. The gRPC API has the same
+     * limit, so a backup, which is restored through gRPC, never has a name that is too long.
+     */
     public ByteString fieldName(int position) {
         return limited(position, "field name", table.getMaxNameBytes());
     }
 
-    /** A field with an expiry time has three rows with its name, and their removal must always fit into one operation. */
+    /**
+     * Checks the name of a hash field that gets an expiry time. Such a name has the lower size limit of a key, because
+     * it is part of three rows, and the removal of the expired field must always fit into one operation.
+     */
     public void checkExpiringName(ByteString name) {
         if (name.size() > table.getMaxKeyBytes()) {
             throw RedisException.tooLarge("name of a field with an expiry time", table.getMaxKeyBytes());
@@ -195,7 +222,7 @@ public final class Invocation extends Arguments {
         return bytes(position);
     }
 
-    /** Reads an option such as EX and its number, as a time in Unix milliseconds. */
+    /** Reads EX, PX, EXAT or PXAT and the number after it, and returns the expiry time in Unix milliseconds. */
     public long expiryOption(int position) {
         if (!hasAfter(position)) {
             throw RedisException.syntax();
@@ -218,8 +245,10 @@ public final class Invocation extends Arguments {
     }
 
     /**
-     * Reads a time, in Unix milliseconds. Numbers up to 0 become 1, because 0 means never.
+     * Reads an expiry time, and returns it in Unix milliseconds. A number of 0 or less yields 1, a time in the past,
+     * because 0 would mean that the key never expires.
      *
+     * @param unitMillis the argument's unit: 1000 for seconds, 1 for milliseconds
      * @param isRelative whether the number counts from now
      */
     public long expiry(int position, long unitMillis, boolean isRelative) {

@@ -20,10 +20,10 @@ import java.util.Set;
 
 /** Commands on keys of any type. */
 public final class KeyCommands {
-    /** The longest value that Redis calls "embstr". */
+    /** The length in bytes of the longest string for which Redis reports the encoding "embstr". */
     private static final int LONGEST_EMBEDDED = 44;
 
-    /** MEMORY USAGE reads this many rows of a collection, unless it is asked for all. */
+    /** MEMORY USAGE reads at most this many rows of a collection, unless it is called with SAMPLES 0. */
     private static final int SAMPLED_ROWS = 1024;
 
     private KeyCommands() {}
@@ -75,7 +75,10 @@ public final class KeyCommands {
                 .orElse("none"));
     }
 
-    /** The part of WATCH that reads keys: their versions, and then the revision. The connection keeps them until EXEC. */
+    /**
+     * The part of WATCH that reads keys. The reply has the version of each key, followed by the partition's revision if
+     * {@link Invocation#isWatchStrict}. The connection keeps these numbers until EXEC.
+     */
     static Action versions(Invocation call) {
         return keys -> {
             var versions = Replies.array();
@@ -100,7 +103,7 @@ public final class KeyCommands {
 
     // ---- expiry -------------------------------------------------------------------------------------------------
 
-    /** A time in the past removes the key. */
+    /** EXPIRE and its variants. A time in the past deletes the key. */
     static Action expire(Invocation call, long unitMillis, boolean isRelative) {
         long newMillis = call.expiry(2, unitMillis, isRelative);
         var options = expireOptions(call);
@@ -115,8 +118,9 @@ public final class KeyCommands {
     }
 
     /**
-     * Changes the expiry time of a key that exists. As in Redis, a time in the past causes the event {@code del}, and not
-     * {@code expired}: programs cancel a timer that way.
+     * Changes the expiry time of a key that exists. As in Redis, a time in the past deletes the key with the keyspace
+     * event {@code del}, and not {@code expired}. Applications that use expiring keys as timers rely on this to cancel
+     * a timer.
      *
      * @param millis in Unix milliseconds; 0 for never
      * @param writesSameTime whether to write even if the key has this expiry time already
@@ -131,7 +135,7 @@ public final class KeyCommands {
 
     /** Whether the options NX, XX, GT and LT allow a change of an expiry time. */
     public static boolean allows(Set<String> options, long oldMillis, long newMillis) {
-        // 0 means never, which is later than all other times. As an unsigned number, 0 minus 1 is the largest.
+        // 0 means never, which is later than all other times. Subtracting 1 makes it the largest unsigned number.
         int order = Long.compareUnsigned(newMillis - 1, oldMillis - 1);
         return !(options.contains(oldMillis == 0 ? "XX" : "NX")
                 || options.contains("GT") && order <= 0
@@ -159,7 +163,11 @@ public final class KeyCommands {
         return keys -> Replies.flag(keys.expire(call.bytes(1), 0));
     }
 
-    /** @param isRelative whether to reply with the time to live instead of the expiry time */
+    /**
+     * TTL, EXPIRETIME and their variants.
+     *
+     * @param isRelative whether to reply with the time to live instead of the expiry time
+     */
     static Action expiry(Invocation call, long unitMillis, boolean isRelative) {
         return keys -> {
             var current = keys.get(call.bytes(1));
@@ -224,7 +232,10 @@ public final class KeyCommands {
         return replaces;
     }
 
-    /** Every row has its key in it, so even renaming a collection rewrites all of it. */
+    /**
+     * Copies or renames a key. The key is part of the name of every stored row, so even renaming a collection rewrites
+     * all its rows.
+     */
     private static void copy(KeySpace keys, ByteString from, StoredValue value, ByteString to, boolean moves)
             throws Rejected {
         var string = Strings.getIfString(keys, from);

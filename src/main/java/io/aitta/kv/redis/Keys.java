@@ -6,10 +6,11 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
- * Positions of keys among a command's arguments, in the form that Redis uses.
+ * Positions of keys among a command's arguments, in the form that Redis's COMMAND reports.
  *
- * @param first 0: there are none
- * @param last below 0: counted from the end
+ * @param first the position of the first key; 0 if no key has a fixed position
+ * @param last the position of the last key; if negative, it counts from the end, and -1 is the last argument
+ * @param step the distance from one key to the next
  * @param finder finds further keys, whose positions depend on the arguments; null if there are none
  */
 public record Keys(int first, int last, int step, Function<Arguments, List<Integer>> finder) {
@@ -20,19 +21,23 @@ public record Keys(int first, int last, int step, Function<Arguments, List<Integ
     public static final Keys ALL_BUT_LAST = new Keys(1, -2, 1);
     public static final Keys PAIRS = new Keys(1, -1, 2);
     public static final Keys AFTER_SUBCOMMAND = new Keys(2, 2, 1);
-    /** The whole table. */
+    /** For a command that names no key and affects the whole table, such as FLUSHDB. */
     public static final Keys TABLE = new Keys(0, 0, 1);
 
     public Keys(int first, int last, int step) {
         this(first, last, step, null);
     }
 
-    /** @param finder must accept invalid arguments too */
+    /**
+     * Keys whose positions depend on the arguments.
+     *
+     * @param finder returns the positions. It must not throw for invalid arguments
+     */
     public static Keys found(Function<Arguments, List<Integer>> finder) {
         return new Keys(0, 0, 0, finder);
     }
 
-    /** The keys follow their number, which is at this position. */
+    /** Keys that follow a {@code numkeys} argument at this position, as in {@code ZUNION 2 a b}. */
     public static Keys counted(int position) {
         return found(call -> {
             long count =
@@ -45,7 +50,7 @@ public record Keys(int first, int last, int step, Function<Arguments, List<Integ
         });
     }
 
-    /** These fixed positions, followed by {@link #isMovable movable} ones. */
+    /** Combines the fixed positions of this object with the {@linkplain #isMovable movable} keys of another. */
     public Keys and(Keys movable) {
         return new Keys(first, last, step, movable.finder);
     }
@@ -54,7 +59,7 @@ public record Keys(int first, int last, int step, Function<Arguments, List<Integ
         return finder != null;
     }
 
-    /** May be empty. Invalid arguments cause no exception. */
+    /** The positions of the keys in a call; may be empty. Does not throw for invalid arguments. */
     public List<Integer> positions(Arguments call) {
         var positions = new ArrayList<Integer>(1);
         int end = last < 0 ? call.size() + last : Math.min(last, call.size() - 1);

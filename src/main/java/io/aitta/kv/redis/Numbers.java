@@ -21,7 +21,11 @@ public final class Numbers {
 
     private Numbers() {}
 
-    /** Reads a double, which may be written as infinite but must not overflow. */
+    /**
+     * Parses a double. "inf" is accepted, but a finite number that overflows is not.
+     *
+     * @param error the error reply if the text is invalid
+     */
     public static double score(ByteString bytes, String error) {
         String text = bytes.toString(StandardCharsets.ISO_8859_1);
         if (SCORE.matcher(text).matches()) {
@@ -58,10 +62,10 @@ public final class Numbers {
     }
 
     /**
-     * Adds two decimal numbers, and returns the sum as it is stored.
+     * Adds two decimal numbers, and returns the sum as the text to store.
      *
-     * @param current empty counts as 0
-     * @param notANumber the error message if one of them is not a number in the range of {@link Decimal}
+     * @param current the stored value; an empty {@code Optional} counts as 0
+     * @param notANumber the error message if either operand is not a number in the range of {@link Decimal}
      */
     public static ByteString add(Optional<ByteString> current, String amount, String notANumber) {
         Function<ByteString, BigDecimal> parse = text ->
@@ -73,7 +77,7 @@ public final class Numbers {
                         () -> new RedisException(ErrorReason.OVERFLOW, "ERR increment would produce NaN or Infinity"));
     }
 
-    /** @return empty if it is not a signed 64-bit number */
+    /** Parses an integer; empty if the text is not a signed 64-bit number in canonical form. */
     public static OptionalLong read(ByteString text) {
         if (text.size() > MAX_DIGITS) {
             return OptionalLong.empty();

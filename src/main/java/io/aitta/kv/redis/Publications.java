@@ -3,9 +3,15 @@ package io.aitta.kv.redis;
 import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.Publication;
 
-/** PUBLISH and SPUBLISH: their arguments, and their form on the primary. Methods throw {@link RedisException}. */
+/**
+ * Parses the arguments of PUBLISH and SPUBLISH, and implements both commands for scripts and transactions, which run on
+ * the primary. Methods throw {@link RedisException}.
+ */
 public final class Publications {
-    /** Each message's channel is matched against all patterns, which is slow for long names. */
+    /**
+     * The limit for the name of a channel. The channel of each message is matched against all subscribed patterns,
+     * which is slow for long names.
+     */
     private static final int MAX_CHANNEL_BYTES = 4096;
 
     private Publications() {}
@@ -15,7 +21,12 @@ public final class Publications {
         registry.add("spublish", 3, DataCommand.Access.SHRINK, Keys.NONE, Publications::publish);
     }
 
-    /** @param table the publisher's table; see {@link ReservedChannels#requirePublishable} */
+    /**
+     * Validates a PUBLISH or SPUBLISH command, and returns its message.
+     *
+     * @param table the publisher's table; see {@link ReservedChannels#requirePublishable}
+     * @param maxBytes the size limit for the message's payload
+     */
     public static Publication of(Arguments command, String table, int maxBytes) {
         ReservedChannels.requirePublishable(channel(command.bytes(1)), table);
         if (command.bytes(2).size() > maxBytes) {

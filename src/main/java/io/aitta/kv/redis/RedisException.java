@@ -17,7 +17,7 @@ public final class RedisException extends RuntimeException {
         this(ErrorReason.MALFORMED_REQUEST, text);
     }
 
-    /** @param reason for the node's metrics and logs */
+    /** @param reason the category under which the node's metrics and logs record the error */
     public RedisException(ErrorReason reason, String text) {
         this(reason, text, null);
     }
@@ -49,16 +49,17 @@ public final class RedisException extends RuntimeException {
     }
 
     /**
-     * The error for a limit that Redis does not have. An application written for Redis does not expect it, so it rejects
-     * the whole transaction or script, with no effect.
+     * The error for a limit that Redis does not have. An application written for Redis does not expect such an error,
+     * and would not notice a partial result. So the error aborts the whole transaction or script, which then has no
+     * effect.
      *
-     * @param message without an error code
+     * @param message the text without an error code
      */
     public static RedisException limit(String message) {
         return new RedisException(ErrorReason.REQUEST_TOO_LARGE, CODE + message);
     }
 
-    /** The {@link #limit} for the reply to a read. */
+    /** The {@linkplain #limit limit} error for a read whose reply would exceed {@code limit} bytes. */
     public static RedisException replyTooLarge(int limit) {
         return new RedisException(
                 ErrorReason.RESPONSE_TOO_LARGE,
@@ -75,7 +76,7 @@ public final class RedisException extends RuntimeException {
         return reason == ErrorReason.REQUEST_TOO_LARGE || reason == ErrorReason.RESPONSE_TOO_LARGE;
     }
 
-    /** The message of an error whose code is ERR, such as a {@link #limit}. */
+    /** Returns the message without its leading "ERR ". Only for errors with that code, such as a {@link #limit}. */
     public String withoutCode() {
         return getMessage().substring(CODE.length());
     }

@@ -11,7 +11,10 @@ import java.util.function.Function;
 
 /** Collects the commands of each data type. {@link DataCommand} explains the parameters. */
 public record Registry(Map<ByteString, DataCommand> commands, Feature feature) {
-    /** The registry for commands that are newer than the first release. */
+    /**
+     * Returns a view of this registry whose commands are rejected until the cluster version enables the feature
+     * {@code newer}.
+     */
     public Registry since(Feature newer) {
         return new Registry(commands, newer);
     }
@@ -24,7 +27,13 @@ public record Registry(Map<ByteString, DataCommand> commands, Feature feature) {
         add(new DataCommand(name, arity, access, keys, split, definition, null, feature));
     }
 
-    /** @param blocking gets arguments that {@code attempt} has accepted; returns empty if this call does not block */
+    /**
+     * Adds a blocking command.
+     *
+     * @param attempt tries the command once, without blocking
+     * @param blocking returns what a call waits for, or empty if the call does not block. It is called only with
+     *     arguments that {@code attempt} has accepted
+     */
     public void addBlocking(
             String name,
             int arity,

@@ -20,20 +20,22 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * REPLAY run [FROM source key first-slot last-slot] after (position count argument ...) ..., Aitta's own command, with
- * which a partition follows Redis. It runs the commands whose position is beyond the partition's, and stores the last
- * position in the same operation. So each takes effect once, however often and by whichever process it is sent. If one
- * fails, none has an effect.
+ * {@code REPLAY run [FROM source key first-slot last-slot] after (position count argument ...) ...} is Aitta's own
+ * command, with which {@code aitta import --follow} applies a Redis server's replication stream to a partition. Each
+ * replicated command comes with its position in that stream. REPLAY runs the commands whose position is beyond the
+ * partition's stored position, and stores the last position in the same operation. So each command takes effect once,
+ * however often and by whichever process it is sent. If one command fails, none has an effect.
  *
- * <p>Each source, numbered from 0, has its own position. The key selects the partition, and is neither read nor written.
- * The slots are those whose changes the caller has included. Without FROM, as release 0.1.0 sends it, the source is 0 and
- * the table must be single-partition.
+ * <p>The run is the id of the import, which {@link FollowCommand} starts. Each source (a Redis primary, numbered from
+ * 0) has its own position. The partition must have reached the position {@code after}, so that no commands are skipped.
+ * The key only selects the partition, and is neither read nor written. The slots are the range whose changes the caller
+ * has included. Without FROM, as release 0.1.0 sends the command, the source is 0 and the table must be
+ * single-partition.
  *
- * <p>The reply is 1, or else {@link #NOT_FOLLOWING} or {@link #OTHER_SLOTS}, and then nothing is done. {@link
- * FollowCommand} starts a run.
+ * <p>The reply is 1 on success. If it is {@link #NOT_FOLLOWING} or {@link #OTHER_SLOTS}, nothing was done.
  */
 public final class ReplayCommand {
-    /** The reply if the partition is not in this run, or has not reached the position {@code after}. */
+    /** The reply if the partition does not follow in the given run, or has not reached the position {@code after}. */
     public static final int NOT_FOLLOWING = 0;
 
     /** The reply if the partition does not own exactly the given slots, because it was split. */
@@ -42,7 +44,11 @@ public final class ReplayCommand {
     /** The position of the argument {@code key}. */
     private static final int KEY = 4;
 
-    /** @param arguments empty to advance only the position */
+    /**
+     * A replicated command and its position in the replication stream.
+     *
+     * @param arguments the command's name and arguments; empty to advance the position without running a command
+     */
     private record Change(long position, List<ByteString> arguments) {}
 
     private ReplayCommand() {}
@@ -68,7 +74,7 @@ public final class ReplayCommand {
         long lastSlot = hasSource ? call.integer(KEY + 2) : SlotRange.ALL.last();
         long after = call.integer(afterAt);
         var changes = changes(call, afterAt + 1);
-        // In Redis, a key without a time to live never expires.
+        // In Redis, a key without a time to live never expires, so the table's default time to live must not apply.
         var table = call.table().toBuilder().clearDefaultTimeToLiveMillis().build();
         return keys -> {
             if (keys.slots().first() != firstSlot || keys.slots().last() != lastSlot) {
@@ -92,7 +98,10 @@ public final class ReplayCommand {
         return (int) source;
     }
 
-    /** For the importer of release 0.1.0, which can continue until the upgrade is finalized. */
+    /**
+     * Reads the run and the position from the key in which release 0.1.0 stores them, so that an import of that release
+     * can continue until the upgrade is finalized.
+     */
     private static Optional<Following> legacyPosition(KeySpace keys) {
         String[] parts = Strings.getIfString(keys, LEGACY_KEY)
                 .orElse(ByteString.EMPTY)
@@ -142,7 +151,11 @@ public final class ReplayCommand {
         }
     }
 
-    /** Redis replicates only commands that succeed. So every error is a difference, and undoes the operation as a limit does. */
+    /**
+     * Runs one replicated command. Redis replicates only commands that have succeeded, so an error means that Aitta's
+     * data or behavior differs from Redis's. The error is thrown as a {@linkplain RedisException#limit limit}, which
+     * undoes the whole operation.
+     */
     private static void run(List<ByteString> arguments, TableSettings table, KeySpace keys, boolean isLegacy) {
         String name = arguments.get(0).toStringUtf8().toLowerCase(Locale.ROOT);
         var command = RedisCommand.newBuilder()

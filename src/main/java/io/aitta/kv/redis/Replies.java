@@ -16,17 +16,20 @@ public final class Replies {
     public static final RedisReply NIL = of(Kind.NIL).build();
     public static final RedisReply NIL_ARRAY = of(Kind.NIL_ARRAY).build();
 
-    /** The memory that an element of a reply takes in addition to its bytes. */
+    /** The approximate heap size of a reply's element, in bytes, in addition to its content. */
     public static final int ELEMENT_BYTES = 112;
 
     private Replies() {}
 
-    /** The memory that a decoded reply takes, which for small elements is twenty times its serialized size. */
+    /**
+     * The approximate heap size of a decoded reply, in bytes. For small elements it is twenty times the serialized
+     * size.
+     */
     static long heapBytes(RedisReply reply) {
         return reply.getSerializedSize() + elementBytes(reply);
     }
 
-    /** What decoding adds to the size of a reply. */
+    /** The bytes by which the heap size of a decoded reply exceeds its serialized size. */
     public static long elementBytes(RedisReply reply) {
         return ELEMENT_BYTES * elementsIn(reply);
     }
@@ -120,7 +123,10 @@ public final class Replies {
         return of(Kind.SET);
     }
 
-    /** A list of pairs, whose elements alternate as those of a map do. */
+    /**
+     * A reply that is a list of pairs, such as members with their scores. Add its elements in alternation, as for a
+     * map.
+     */
     public static RedisReply.Builder pairs() {
         return of(Kind.PAIRS);
     }
@@ -131,10 +137,10 @@ public final class Replies {
     }
 
     /**
-     * Merges the replies for the keys of a divided command: integers are added, and arrays and maps are concatenated. For other
-     * types, the last reply wins.
+     * Merges the replies to the parts of a command that was {@linkplain DataCommand.Split divided by key}: integers are
+     * added, and arrays and maps are concatenated. For other types, the last reply wins.
      *
-     * @param parts at least one
+     * @param parts at least one reply
      */
     public static RedisReply merge(List<RedisReply> parts) {
         var last = parts.get(parts.size() - 1);

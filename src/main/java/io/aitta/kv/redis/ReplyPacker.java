@@ -6,7 +6,10 @@ import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Optional;
 
-/** Serializes the first elements of one read's reply while it grows, and limits its size. Not thread-safe. */
+/**
+ * Serializes (packs) the first elements of one read's reply while the reply grows, because small elements take far less
+ * memory in serialized form. Also enforces the reply's size limit. Not thread-safe.
+ */
 public final class ReplyPacker {
     private final int maxBytes;
     private final WorkMemory.Claim memory;
@@ -18,7 +21,11 @@ public final class ReplyPacker {
         this.memory = memory;
     }
 
-    /** @throws WorkMemory.Exhausted if the node has no memory for them now */
+    /**
+     * Serializes the next elements of the reply as one chunk.
+     *
+     * @throws WorkMemory.Exhausted if the node has no memory for the chunk now
+     */
     void pack(List<RedisReply> elements) {
         var chunk = RedisReply.newBuilder().addAllElements(elements).build();
         requireFitting(chunk);
@@ -27,7 +34,7 @@ public final class ReplyPacker {
         packed.addChunks(chunk.toByteString()).setCount(packed.getCount() + elements.size());
     }
 
-    /** Checks the size of the reply with these further elements. */
+    /** Throws if the elements packed so far and those of {@code rest} together exceed the size limit. */
     void requireFitting(RedisReply rest) {
         if (bytes + rest.getSerializedSize() > maxBytes) {
             throw RedisException.replyTooLarge(maxBytes);
@@ -38,7 +45,7 @@ public final class ReplyPacker {
         return bytes > 0;
     }
 
-    /** Empty if the reply is small. */
+    /** The packed elements; empty if the reply was too small for any to be packed. */
     public Optional<PackedElements> packed() {
         return hasPacked() ? Optional.of(packed.build()) : Optional.empty();
     }

@@ -8,13 +8,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The channels on which subscribers expect messages from the server. All tables share one namespace of channels, so a
- * message that a client publishes there would be trusted by the subscribers of other tables.
+ * The channels on which subscribers expect messages from the server, and to which clients therefore may not publish.
+ * All tables share one namespace of channels, so a client of one table could otherwise forge server messages for the
+ * subscribers of other tables.
  */
 public final class ReservedChannels {
     public static final ByteString SWITCH_MASTER = ByteString.copyFromUtf8("+switch-master");
 
-    /** Where RESP2 clients get the invalidations of client-side caching. */
+    /** The channel on which RESP2 clients get the invalidation messages of client-side caching. */
     public static final String INVALIDATIONS = "__redis__:invalidate";
 
     /** The start of every channel with keyspace notifications. */
@@ -44,10 +45,10 @@ public final class ReservedChannels {
     private ReservedChannels() {}
 
     /**
-     * Checks that a writer of a table may publish to a channel. The keyspace channels of that table are allowed: some
-     * libraries publish events there themselves, and the writer could cause real ones anyway.
+     * Checks that a client that may write to a table may publish to a channel. The keyspace channels of that table are
+     * allowed: some libraries publish events there themselves, and the client could cause real events anyway.
      *
-     * @param table empty if the request comes from a node of release 0.1.0, which does not name it
+     * @param table empty if the request comes from a node of release 0.1.0, which does not send the table's name
      * @throws RedisException if the channel is reserved
      */
     static void requirePublishable(ByteString channel, String table) {
@@ -65,7 +66,10 @@ public final class ReservedChannels {
         }
     }
 
-    /** Includes made-up names that the usual patterns match, such as {@code __key*__:*}. */
+    /**
+     * Whether a channel looks like one of keyspace notifications. This includes invented names that subscribers' usual
+     * patterns, such as {@code __key*__:*}, would match.
+     */
     private static boolean isLikeKeyspaceChannel(ByteString channel) {
         return channel.startsWith(KEYSPACE) && channel.toStringUtf8().contains("__:");
     }
@@ -78,9 +82,9 @@ public final class ReservedChannels {
     }
 
     /**
-     * The names of all channels with notifications of a database begin with one of these.
+     * The two prefixes of the channels with a database's keyspace notifications.
      *
-     * @param database its number, or the name of a table
+     * @param database the database's number, or the name of a table
      */
     public static List<ByteString> keyspacePrefixes(String database) {
         return List.of(keyspacePrefix(database), keyeventPrefix(database));

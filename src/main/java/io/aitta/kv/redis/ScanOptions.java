@@ -6,12 +6,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The options of SCAN, and of the scans of a collection.
+ * The options of SCAN, HSCAN, SSCAN and ZSCAN.
  *
- * @param pattern empty to match all names
- * @param count a hint of how many to read; 0 if not given
- * @param type only keys of this type; empty for all types
- * @param namesOnly whether to leave out the values of fields
+ * @param pattern the MATCH option; empty to match all names
+ * @param count the COUNT option, a hint of how many keys or elements to examine; 0 if it is not given
+ * @param type the TYPE option, which selects the keys of one type; empty for all types
+ * @param namesOnly the NOVALUES option: whether to leave out the values of a hash's fields
  */
 public record ScanOptions(Optional<Glob> pattern, long count, Optional<String> type, boolean namesOnly) {
     public static ScanOptions read(Arguments request, int position, boolean ofElements) {

@@ -28,14 +28,20 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
-/** Commands on sparse arrays. All indexes are unsigned. {@link ArraySearch} has those that search or aggregate a range. */
+/**
+ * Commands on sparse arrays. All indexes are unsigned. {@link ArraySearch} has the commands that search or aggregate a
+ * range.
+ */
 public final class ArrayCommands {
     private static final Pattern INDEX = Pattern.compile("0|[1-9][0-9]{0,19}");
 
-    /** Redis's limit for ARGETRANGE, whose reply has an item for each index. */
+    /**
+     * Redis's limit for the number of indexes in the range of ARGETRANGE. The reply has an item for each index, even
+     * without a value.
+     */
     private static final int MAX_RANGE = 1_000_000;
 
-    /** What ARINFO reports, which is the default of Redis. Aitta has no slices. */
+    /** The slice size that ARINFO reports, which is Redis's default. Aitta does not store arrays in slices. */
     private static final int SLICE_SIZE = 4096;
 
     private ArrayCommands() {}
@@ -74,7 +80,7 @@ public final class ArrayCommands {
         return keys -> reader.apply(open(call, keys));
     }
 
-    /** The keyspace event is the name of the command. */
+    /** Opens the array, lets {@code writer} change it, and saves it with the command's name as the keyspace event. */
     private static Action write(Invocation call, Function<ArrayValue, RedisReply> writer) {
         return keys -> {
             var array = open(call, keys);
@@ -103,7 +109,10 @@ public final class ArrayCommands {
                 .toList();
     }
 
-    /** From 2^63 on it is a big number, because the integers of replies are signed. */
+    /**
+     * The reply for an unsigned number. From 2^63 on it has the RESP type big number, because integer replies are
+     * signed.
+     */
     static RedisReply unsigned(long number) {
         return number >= 0
                 ? Replies.integer(number)
@@ -116,7 +125,7 @@ public final class ArrayCommands {
         return array.next() == ArrayValue.MAX_INDEX + 1;
     }
 
-    /** Whether so many values fit from an index on. */
+    /** Whether {@code values} consecutive indexes from {@code first} on stay within the maximum index. */
     private static boolean fits(long first, int values) {
         return Long.compareUnsigned(first, ArrayValue.MAX_INDEX - (values - 1)) <= 0;
     }
@@ -160,7 +169,10 @@ public final class ArrayCommands {
         });
     }
 
-    /** Walks back from the last insertion, or else from the end, and wraps around at index 0. */
+    /**
+     * ARLASTITEMS. Reads backward from the last insertion, or from the end if nothing was inserted, and wraps around
+     * from index 0 to the end.
+     */
     private static Action lastItems(Invocation call) {
         long wanted = Streams.integer(call, 2, "invalid COUNT");
         boolean newestFirst = call.endsWithOption(3, "REV");
@@ -180,7 +192,7 @@ public final class ArrayCommands {
         });
     }
 
-    /** Leaves out the statistics about Redis's layout in memory. */
+    /** ARINFO, without Redis's statistics about its memory layout. */
     private static Action info(Invocation call) {
         call.endsWithOption(2, "FULL");
         return read(call, array -> {
@@ -204,7 +216,7 @@ public final class ArrayCommands {
         return write(call, array -> Replies.integer(putAll(array, first, values)));
     }
 
-    /** Returns how many of the indexes had no value. */
+    /** Writes values to consecutive indexes, and returns how many of those indexes had no value before. */
     private static long putAll(ArrayValue array, long first, List<ByteString> values) {
         long before = array.count();
         for (int i = 0; i < values.size(); i++) {
@@ -269,7 +281,10 @@ public final class ArrayCommands {
         });
     }
 
-    /** ARRING key size value .., which inserts into a ring of that size. The reply is the last index that it has written. */
+    /**
+     * {@code ARRING key size value ...} inserts into a ring buffer of that size. The reply is the last index that was
+     * written.
+     */
     private static Action ring(Invocation call) {
         long size = Streams.integer(call, 2, "invalid size");
         require(size > 0, "size must be positive");
@@ -290,7 +305,10 @@ public final class ArrayCommands {
         });
     }
 
-    /** Resizes a ring: its newest values, back to the first gap, move to the beginning with the oldest first. */
+    /**
+     * Resizes a ring buffer. Keeps up to {@code count} of its newest values, but none from before an index without a
+     * value, and moves them to the indexes from 0 on, the oldest first.
+     */
     private static void keepNewest(Invocation call, ArrayValue array, long length, long count) {
         var kept = new ArrayList<ByteString>();
         long index = array.next() == 0 ? length - 1 : Long.remainderUnsigned(array.next() - 1, length);

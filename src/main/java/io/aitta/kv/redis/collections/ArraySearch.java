@@ -32,7 +32,7 @@ import java.util.regex.Pattern;
 
 /** ARSCAN, ARGREP and AROP, which visit the values of an array between two indexes. */
 final class ArraySearch {
-    /** The exponent is short, so that sums stay cheap. */
+    /** The numbers that AROP accepts. The exponent has at most three digits, which keeps exact sums cheap. */
     private static final Pattern NUMBER =
             Pattern.compile("[+-]?([0-9]{1,100}\\.?[0-9]{0,100}|\\.[0-9]{1,100})([eE][+-]?[0-9]{1,3})?");
 
@@ -81,7 +81,7 @@ final class ArraySearch {
                 .run(keys);
     }
 
-    /** In ARGREP, + is the highest index that has a value. */
+    /** Resolves one end of a range: the argument "+" of ARGREP stands for the highest index that has a value. */
     private static long bound(Invocation call, int position, long index, ArrayValue array) {
         return call.text(position).equals("+") && array.count() > 0 ? array.length() - 1 : index;
     }
@@ -134,7 +134,7 @@ final class ArraySearch {
         if (kind.equals("EXACT")) {
             return (keys, text) -> text.equals(operand);
         }
-        // MATCH is a glob too, because a glob obeys the time limit.
+        // MATCH, a substring search, is done with a glob too, because glob matching checks the operation's time limit.
         var glob = new Glob((kind.equals("GLOB") ? operand : "*" + operand.replaceAll("[*?\\[\\\\]", "\\\\$0") + "*")
                 .getBytes(ISO_8859_1));
         return (keys, text) -> glob.matches(text.getBytes(ISO_8859_1), keys::checkTime);
@@ -167,7 +167,10 @@ final class ArraySearch {
         };
     }
 
-    /** A decimal number that can be a negative zero, as Redis's floating-point numbers can. Of equal ones, the first wins. */
+    /**
+     * A decimal number that can be a negative zero, as Redis's floating-point numbers can. If two operands are equal,
+     * such as 0 and -0, {@code min} and {@code max} return the first.
+     */
     private record Operand(BigDecimal value, boolean isNegativeZero) {
         static Optional<Operand> parse(ByteString text) {
             return number(text).map(value -> new Operand(value, value.signum() == 0 && text.byteAt(0) == '-'));
@@ -196,7 +199,7 @@ final class ArraySearch {
                 .orElse(Replies.NIL));
     }
 
-    /** Fractions are cut off, and numbers beyond 64 bits are skipped. */
+    /** AND, OR and XOR of AROP. Fractions are truncated, and numbers that do not fit into 64 bits are skipped. */
     private static Action bitwise(Invocation call, BinaryOperator<Long> operator) {
         return reduce(
                 call,
@@ -237,7 +240,7 @@ final class ArraySearch {
         return NUMBER.matcher(text).matches() ? Optional.of(new BigDecimal(text)) : Optional.empty();
     }
 
-    /** As printf's %.17g. */
+    /** Formats a number as printf's {@code %.17g} does. */
     private static String format(BigDecimal exact) {
         var number = exact.round(PRINTED).stripTrailingZeros();
         int exponent = number.precision() - number.scale() - 1;

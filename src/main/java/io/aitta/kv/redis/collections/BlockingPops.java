@@ -12,10 +12,11 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The blocking commands whose reply is the only copy of the elements that they took, and how to undo them.
+ * The blocking pops, whose reply is the only copy of the elements that they took, and how to undo such a pop if no
+ * client receives the reply.
  *
- * <p>BLMOVE and XREADGROUP are never undone. Their elements remain in the destination list or pending in the group, where
- * a worker that reconnects looks for them. Returning such an element could deliver it twice.
+ * <p>BLMOVE and XREADGROUP are never undone. Their elements remain in the destination list or pending in the group,
+ * where a worker that reconnects looks for them. Returning such an element could deliver it twice.
  */
 public final class BlockingPops {
     private static final Set<String> NAMES = Set.of("blpop", "brpop", "blmpop", "bzpopmin", "bzpopmax", "bzmpop");

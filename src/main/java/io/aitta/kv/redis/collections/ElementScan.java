@@ -23,9 +23,10 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * One page of SSCAN, ZSCAN or HSCAN. The cursors of the first two are positions in the collection, so no node has to
- * remember them. The position in a hash is a name, which does not fit into a cursor: the Redis port keeps those, and
- * the HSCAN of this class, which scripts and gRPC use, returns all matches at once.
+ * One page of SSCAN, ZSCAN or HSCAN. The cursors of SSCAN and ZSCAN are positions in the collection, so no node has to
+ * remember them. A position in a hash is a field name, which does not fit into a numeric cursor. So the Redis port has
+ * an HSCAN of its own, which remembers the name for each cursor. The HSCAN of this class, which scripts and gRPC use,
+ * returns all matches at once.
  */
 public final class ElementScan {
     private static final long DEFAULT_COUNT = 10;
@@ -87,7 +88,7 @@ public final class ElementScan {
         }
         long[] hash = {-1};
         boolean hasMore = set.visitByHash(cursor, entry -> {
-            // A cursor cannot point between members with the same hash.
+            // The cursor is a member's hash, so a page must not end between two members with the same hash.
             long previous = hash[0];
             hash[0] = entry.hash();
             return (hash[0] == previous || !isFull(set.size() <= SMALL)) && add(keys, entry);
@@ -99,7 +100,7 @@ public final class ElementScan {
         return add(keys, entry.member(), Replies.number(entry.score()).getText());
     }
 
-    /** Adds an element if its name, which comes first, matches. Always returns true. */
+    /** Adds an element to the page if its first item, the name, matches the pattern. Always returns true. */
     private boolean add(KeySpace keys, ByteString... element) {
         visited++;
         visitedBytes += Aggregate.ITEM_BYTES + element[0].size();

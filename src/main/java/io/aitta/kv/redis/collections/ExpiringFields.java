@@ -24,12 +24,12 @@ final class ExpiringFields {
     private final List<ByteString> names = new ArrayList<>();
     private final List<ByteString> values = new ArrayList<>();
 
-    // Each is an option, or empty.
+    // Each field holds the option that was given, such as "NX", "FNX" or "EX", or is empty if none was.
     private String keyCondition = "";
     private String fieldCondition = "";
     private String expiry = "";
 
-    /** In Unix milliseconds; 0 if no time is given. */
+    /** The fields' new expiry time, in Unix milliseconds; 0 if no time is given. */
     private long millis;
 
     private ExpiringFields(Invocation call, boolean isSet) {
@@ -52,7 +52,7 @@ final class ExpiringFields {
         return new ExpiringFields(call, false)::read;
     }
 
-    /** Returns the number of its arguments. */
+    /** Reads one option, and returns the number of arguments that it occupies, including its name. */
     private int readOption(int at) {
         String option = call.word(at);
         String untimed = isSet ? "KEEPTTL" : "PERSIST";
@@ -79,7 +79,7 @@ final class ExpiringFields {
         return isTimed ? 2 : 1;
     }
 
-    /** Returns the number of arguments that follow the count. */
+    /** Reads the count after FIELDS and the fields. Returns the number of arguments that the fields occupy. */
     private int readFields(int countAt) {
         require(names.isEmpty(), "FIELDS keyword specified multiple times");
         require(countAt < call.size(), "wrong number of arguments");
@@ -112,7 +112,7 @@ final class ExpiringFields {
         }
         hash.save("hset");
         if (millis != 0) {
-            // A change of its own, because it has a keyspace event of its own.
+            // The expiry times are saved as a second change, because they have a keyspace event of their own.
             expire(keys, false);
         }
         return Replies.flag(true);
@@ -123,7 +123,10 @@ final class ExpiringFields {
         return expire(keys, true);
     }
 
-    /** Sets the expiry times of the fields that exist. */
+    /**
+     * Applies the expiry option to the named fields that exist. If {@code wantsValues}, the reply has the fields'
+     * values.
+     */
     private RedisReply expire(KeySpace keys, boolean wantsValues) throws Rejected {
         var hash = HashCommands.openToWrite(call, keys, names);
         boolean deletes = millis != 0 && millis <= keys.nowMillis();

@@ -50,10 +50,11 @@ public final class FieldExpiryCommands {
         registry.add("httl", -5, READ, Keys.ONE, call -> expiry(call, 1000, true));
     }
 
-    /** A time in the past deletes the fields. */
+    /** HEXPIRE and its variants. A time in the past deletes the fields. */
     private static Action expire(Invocation call, long unitMillis, boolean isRelative) {
         long millis = time(call, 2, unitMillis, isRelative);
-        // Valkey accepts several conditions, and Redis 8 accepts one after the fields. Both replicate them as given.
+        // Valkey accepts several conditions, and Redis 8 accepts a condition after the fields. Both servers replicate
+        // the command as it was given, so an import must accept these forms too.
         int first = 3;
         while (call.hasAfter(first + 1) && CONDITIONS.contains(call.word(first))) {
             first++;
@@ -117,7 +118,9 @@ public final class FieldExpiryCommands {
         };
     }
 
-    /** Unlike TTL, these commands round up. */
+    /**
+     * HTTL, HEXPIRETIME and their variants. They round up to whole seconds, whereas TTL rounds to the nearest second.
+     */
     private static Action expiry(Invocation call, long unitMillis, boolean isRelative) {
         var names = names(call, 2, BAD_COUNT);
         return keys -> {
@@ -130,7 +133,11 @@ public final class FieldExpiryCommands {
         };
     }
 
-    /** @param action runs for the fields that exist */
+    /**
+     * Builds a reply with one number for each name.
+     *
+     * @param action returns the number for a field that exists. A missing field gets {@link #MISSING}
+     */
     private static RedisReply forEach(
             Invocation call, HashValue hash, List<ByteString> names, ToLongFunction<ByteString> action) {
         var numbers = new Aggregate(call, Replies.array());
@@ -148,14 +155,14 @@ public final class FieldExpiryCommands {
         return call.expiry(position, unitMillis, isRelative);
     }
 
-    /** Valkey has no such limit, so the commands that it replicates are exempt. */
+    /** Rejects a time after {@link #MAX_MILLIS}. Replayed commands are exempt, because Valkey has no such limit. */
     static void checkTime(Invocation call, KeySpace keys, long millis) {
         if (millis > MAX_MILLIS && !keys.isReplaying()) {
             throw call.invalidExpiry();
         }
     }
 
-    /** Reads FIELDS count name ..., which ends the command. */
+    /** Reads {@code FIELDS count name ...}, which must be the last arguments of the command. */
     static List<ByteString> names(Invocation call, int position, String badCount) {
         if (!call.word(position).equals("FIELDS")) {
             throw new RedisException("ERR Mandatory argument FIELDS is missing or not at the right position");

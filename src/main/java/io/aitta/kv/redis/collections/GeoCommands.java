@@ -106,7 +106,7 @@ public final class GeoCommands {
         return Replies.array(degrees(point.longitude()), degrees(point.latitude()));
     }
 
-    /** With 17 decimals, as in Redis 7. */
+    /** Formats a coordinate with up to 17 decimals, as Redis 7 does. */
     private static RedisReply degrees(double degrees) {
         var rounded =
                 new BigDecimal(degrees).setScale(17, RoundingMode.HALF_EVEN).stripTrailingZeros();

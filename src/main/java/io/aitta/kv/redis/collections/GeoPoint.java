@@ -15,7 +15,10 @@ record GeoPoint(double longitude, double latitude) {
     private static final double HALF_EQUATOR_METERS = 20_037_726.37;
     private static final double RADIANS = Math.PI / 180;
 
-    /** Steps to the east and north, in the order in which Redis returns unsorted results. */
+    /**
+     * The offsets of a cell itself and of its eight neighbors, in cells to the east and to the north. They are in the
+     * order in which Redis returns unsorted results.
+     */
     private static final int[][] NEIGHBORS = {
         {0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}
     };
@@ -30,7 +33,7 @@ record GeoPoint(double longitude, double latitude) {
             return bits << 2 * (FINEST - level);
         }
 
-        /** Exclusive. */
+        /** The exclusive end of the cell's range of scores. */
         long endScore() {
             return firstScore() + (1L << 2 * (FINEST - level));
         }
@@ -40,7 +43,7 @@ record GeoPoint(double longitude, double latitude) {
             return new Cell(east == 0 ? column : column + east & mask, north == 0 ? row : row + north & mask, level);
         }
 
-        /** The south-western corner for 0, and the north-eastern one for 1. */
+        /** Returns the cell's south-western corner if {@code far} is 0, and its north-eastern corner if it is 1. */
         private GeoPoint corner(int far) {
             double cells = 1L << level;
             return new GeoPoint(
@@ -84,7 +87,7 @@ record GeoPoint(double longitude, double latitude) {
         return text + "0";
     }
 
-    /** By the haversine formula. */
+    /** The great-circle distance to another point, by the haversine formula. */
     double metersTo(GeoPoint other) {
         double east = Math.sin((other.longitude * RADIANS - longitude * RADIANS) / 2);
         if (east == 0) {
@@ -97,9 +100,10 @@ record GeoPoint(double longitude, double latitude) {
     }
 
     /**
-     * This point's cell and its neighbors, in the grid that Redis chooses for a shape around it.
+     * This point's cell and its neighbors, in the grid that Redis chooses for a shape around this point. All distances
+     * are in meters.
      *
-     * @param reach the distance to the shape's farthest point; like the others in meters
+     * @param reach the distance to the shape's farthest point
      */
     Set<Cell> cellsAround(double halfWidth, double halfHeight, double reach) {
         double north = halfHeight / EARTH_RADIUS_METERS / RADIANS;
@@ -110,7 +114,7 @@ record GeoPoint(double longitude, double latitude) {
                 reach);
     }
 
-    /** As above, for a shape with this bounding box. */
+    /** Like {@link #cellsAround(double, double, double)}, for a shape with this bounding box. */
     Set<Cell> cellsAround(GeoPoint southWest, GeoPoint northEast, double reach) {
         int level = Math.abs(latitude) > 80 ? -3 : Math.abs(latitude) > 66 ? -2 : -1;
         for (double covered = reach; covered < HALF_EQUATOR_METERS && level < FINEST; covered *= 2) {

@@ -5,7 +5,10 @@ import java.util.Set;
 
 /** The area of Valkey's GEOSEARCH BYPOLYGON. Its edges are straight lines in the plane of longitude and latitude. */
 record GeoPolygon(List<GeoPoint> vertices) {
-    /** The direction of the sum of the vertices, seen from the center of the earth. Distances are measured from here. */
+    /**
+     * The polygon's center, from which distances are measured: the direction of the sum of the vertices as vectors from
+     * the center of the earth.
+     */
     GeoPoint center() {
         double x = 0;
         double y = 0;

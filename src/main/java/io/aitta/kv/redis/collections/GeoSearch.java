@@ -36,20 +36,28 @@ final class GeoSearch implements Action {
     private final boolean isSearch;
     private final Set<String> with = new HashSet<>();
 
-    /** Positions of keys; 0 if there is no destination. */
+    /**
+     * The positions of the source key and the destination key among the arguments. {@code destination} is 0 if the
+     * result is not stored.
+     */
     private int source = 1;
 
     private int destination;
 
-    /** The center is one of these. */
+    /** The center of the search is given either as a point or as a member of the set. The other field is null. */
     private GeoPoint point;
 
     private ByteString member;
 
-    /** The shape: a radius, or width and height, in the unit. Null until it is read. */
+    /**
+     * The radius of a circle, or the width and height of a box, in units of {@link #unitMeters}. Null until the shape
+     * has been parsed, and for a polygon.
+     */
     private double[] sizes;
 
-    /** Null unless this is the shape. It has its own center, and distances are in meters. */
+    /**
+     * The shape of BYPOLYGON; null for other shapes. A polygon defines its own center, and its distances are in meters.
+     */
     private GeoPolygon polygon;
 
     private double unitMeters = 1;
@@ -96,7 +104,7 @@ final class GeoSearch implements Action {
         return search.readOptions(search.source + 1, false);
     }
 
-    /** Returns the position of the unit, which follows the sizes. */
+    /** Reads one size for each of the names, and then the unit. Returns the position of the unit. */
     private int readShape(int position, String... names) {
         sizes = new double[names.length];
         for (int i = 0; i < names.length; i++) {
@@ -154,7 +162,9 @@ final class GeoSearch implements Action {
         return this;
     }
 
-    /** Returns the position of the option's last argument. */
+    /**
+     * Reads an option that only GEOSEARCH and GEOSEARCHSTORE have. Returns the position of the option's last argument.
+     */
     private int readSearchOption(String option, int at, int left) {
         if (option.equals("STOREDIST") && destination > 0) {
             storesDistance = true;
@@ -175,7 +185,7 @@ final class GeoSearch implements Action {
         throw RedisException.syntax();
     }
 
-    /** Returns the position of the last latitude. */
+    /** Reads the number of vertices and their coordinates. Returns the position of the last latitude. */
     private int readPolygon(int countAt, int left) {
         call.requireRedis8("BYPOLYGON");
         long vertices = Streams.integer(call, countAt, "invalid number of vertices");
@@ -221,7 +231,7 @@ final class GeoSearch implements Action {
                     call.hold(entry.member());
                     matches.add(new Match(entry, center.metersTo(at)));
                 }
-                // So that the nearest few of very many members take little memory.
+                // Prune as the search goes, so that finding the nearest few of very many members takes little memory.
                 if (matches.size() / 2 > count) {
                     keepBest(matches);
                 }
@@ -252,7 +262,7 @@ final class GeoSearch implements Action {
                 : center.metersTo(at) <= halfWidth();
     }
 
-    /** In meters. That of a circle is its radius. */
+    /** Half the width of the box, or the radius of the circle, in meters. */
     private double halfWidth() {
         return sizes[0] * unitMeters / sizes.length;
     }

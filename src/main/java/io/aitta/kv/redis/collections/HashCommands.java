@@ -92,7 +92,9 @@ public final class HashCommands {
         };
     }
 
-    /** HGETALL, HKEYS and HVALS; or a page of them, for the Redis port's HSCAN. */
+    /**
+     * HGETALL, HKEYS and HVALS. If the call has a page size, returns one page, on which the Redis port builds HSCAN.
+     */
     static Action all(Invocation call, boolean withNames, boolean withValues) {
         return keys -> {
             var reply = withNames && withValues ? Replies.map() : Replies.array();
@@ -106,7 +108,10 @@ public final class HashCommands {
         };
     }
 
-    /** Stops a visitor at the end of a page. If more fields follow, the reply's cursor is the name of the last one. */
+    /**
+     * Wraps a visitor so that it stops at the end of a page. If more fields follow, sets the reply's cursor to the name
+     * of the page's last field.
+     */
     private static BiPredicate<ByteString, ByteString> page(
             int size, RedisReply.Builder reply, BiPredicate<ByteString, ByteString> visitor) {
         return new BiPredicate<>() {
@@ -122,7 +127,7 @@ public final class HashCommands {
                 }
                 lastName = name;
                 count++;
-                // The value was read, even if the reply leaves it out.
+                // The value counts even if the reply leaves it out, because it was read.
                 bytes += Aggregate.ITEM_BYTES + name.size() + value.size();
                 return visitor.test(name, value);
             }
@@ -135,7 +140,11 @@ public final class HashCommands {
         return HashValue.openToWrite(keys, call.bytes(1), names, call.defaultTimeToLiveMillis());
     }
 
-    /** @param toReply gets the number of new fields */
+    /**
+     * HSET and HMSET.
+     *
+     * @param toReply builds the reply from the number of new fields
+     */
     static Action set(Invocation call, LongFunction<RedisReply> toReply) {
         if (call.size() % 2 != 0) {
             throw call.wrongArity();

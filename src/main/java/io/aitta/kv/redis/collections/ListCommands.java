@@ -81,7 +81,10 @@ public final class ListCommands {
 
     // ---- reading ------------------------------------------------------------------------------------------------
 
-    /** Resolves the index argument; negative if the list has no such item. */
+    /**
+     * Converts the index argument, which may count from the end, to an index from the start. The result is negative if
+     * the list has no such item.
+     */
     private static long index(Invocation call, ListValue list) {
         long index = call.integer(2);
         return index < 0 ? list.size() + index : index < list.size() ? index : -1;
@@ -112,7 +115,10 @@ public final class ListCommands {
         private final Invocation call;
         private long rank = 1;
 
-        /** 0 for all matches; -1 if the reply is a single index. */
+        /**
+         * The COUNT option: the maximum number of matches, or 0 for all. -1 without the option, when the reply is a
+         * single index.
+         */
         private long count = -1;
 
         private long maxLength;

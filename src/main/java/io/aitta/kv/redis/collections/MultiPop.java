@@ -8,11 +8,15 @@ import java.util.List;
 /**
  * The arguments of LMPOP, ZMPOP and their blocking forms.
  *
- * @param keys their positions
- * @param fromEnd whether to pop the last elements instead of the first
+ * @param keys the positions of the keys among the arguments
+ * @param fromEnd whether to pop the last elements (RIGHT or MAX) instead of the first
  */
 record MultiPop(List<Integer> keys, boolean fromEnd, long count) {
-    /** @param position that of the number of keys */
+    /**
+     * @param position the position of the {@code numkeys} argument
+     * @param firstWord the option that pops the first elements: LEFT or MIN
+     * @param lastWord the option that pops the last elements: RIGHT or MAX
+     */
     static MultiPop at(Arguments call, int position, String firstWord, String lastWord) {
         long keyCount = call.atLeast(position, 1, "ERR numkeys should be greater than 0");
         if (keyCount >= call.size() - position - 1) {

@@ -26,22 +26,28 @@ import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 
-/** HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. A positive count asks for distinct elements; with a negative one they repeat. */
+/**
+ * HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. A positive count asks for distinct elements. With a negative count, elements
+ * may repeat.
+ */
 public final class RandomCommands {
     private static final long MAX_REPEATED = 1_000_000;
 
     /** Elements that may repeat are drawn in batches of this size. */
     private static final int BATCH = 8192;
 
-    /** Finding a member of a sorted set by its rank costs about as much as walking over this many. */
+    /** Finding a member of a sorted set by its rank costs about as much as iterating over this many members. */
     private static final int STEPS_PER_RANK = 64;
 
-    /** Drawing a random field of a hash by seeks costs about as much as walking over this many. */
+    /** Drawing a random field of a hash by seeks costs about as much as iterating over this many fields. */
     private static final int STEPS_PER_FIELD = 8192;
 
     /**
-     * @param fetch returns the reply's elements for each of the ranks, in their order
-     * @param all replies with all elements
+     * The collection from which elements are drawn.
+     *
+     * @param fetch returns, for each of the given ranks in ascending order, the reply's elements: a member, perhaps
+     *     with its score or value
+     * @param all returns a reply with the whole collection
      */
     private record Population(long size, Function<SortedSet<Long>, List<RedisReply[]>> fetch, Action all) {}
 
@@ -85,7 +91,7 @@ public final class RandomCommands {
         };
     }
 
-    /** Floyd's algorithm. */
+    /** Draws {@code count} distinct ranks below {@code size}, by Floyd's sampling algorithm. */
     private static SortedSet<Long> distinctRanks(Invocation call, long size, long count, RandomGenerator random) {
         var ranks = new TreeSet<Long>();
         for (long highest = size - count; highest < size; highest++) {

@@ -38,7 +38,10 @@ public final class SetCommands {
         UNION
     }
 
-    /** Redis keeps a set of up to this many integers in numeric order, and scans it in one page. */
+    /**
+     * Redis keeps a set of up to this many integers (an intset) in numeric order, and scans such a set in one page.
+     * Aitta's replies imitate both.
+     */
     static final int MAX_ORDERED_INTEGERS = 512;
 
     private SetCommands() {}
@@ -130,7 +133,7 @@ public final class SetCommands {
     // ---- several sets -------------------------------------------------------------------------------------------
 
     private record Operands(Operator operator, List<SetValue> sets) {
-        /** Opens the keys from position {@code from} to {@code to} (exclusive). */
+        /** Opens the sets whose keys are at the positions {@code from} (inclusive) to {@code to} (exclusive). */
         static Operands of(Invocation call, KeySpace keys, int from, int to, Operator operator) throws Rejected {
             var sets = new ArrayList<SetValue>();
             for (int i = from; i < to; i++) {
@@ -143,7 +146,10 @@ public final class SetCommands {
             return new Operands(operator, sets);
         }
 
-        /** Visits the members that may be in the result. */
+        /**
+         * Visits the members from {@code first} on that may be in the result: those of all sets for a union, and
+         * otherwise those of the first set.
+         */
         void visitCandidates(ByteString first, Predicate<ByteString> visitor) {
             sets.subList(0, operator == Operator.UNION ? sets.size() : 1).forEach(set -> set.visit(first, visitor));
         }
@@ -177,7 +183,7 @@ public final class SetCommands {
                 .orElse(members);
     }
 
-    /** Sorts the members of a small set of integers; empty for any other set. */
+    /** Sorts the members numerically if they are a small set of integers. Returns empty for any other set. */
     static Optional<List<ByteString>> inNumericOrder(List<ByteString> members) {
         if (members.size() > MAX_ORDERED_INTEGERS) {
             return Optional.empty();
@@ -195,7 +201,10 @@ public final class SetCommands {
         return Optional.of(List.copyOf(sorted.values()));
     }
 
-    /** Merges the sets in passes, so that few members are objects at a time. */
+    /**
+     * SUNION. Merges the sets in passes, each of which collects the next smallest members, so that only a bounded part
+     * of the result is on the heap as objects.
+     */
     private static Action union(Invocation call) {
         return keys -> {
             var operands = Operands.of(call, keys, 1, call.size(), Operator.UNION);
@@ -210,10 +219,13 @@ public final class SetCommands {
         };
     }
 
-    /** Keeps the smallest members of the sets that it visits, each in ascending order. */
+    /**
+     * A visitor that keeps the smallest members of several sets, up to {@link Invocation#SAMPLE_BYTES}. Each set must
+     * be visited in ascending order.
+     */
     private static final class SmallestMembers implements Predicate<ByteString> {
         final TreeSet<ByteString> members = new TreeSet<>(Elements.ORDER);
-        /** The smallest member that did not fit; null if all did. */
+        /** The smallest member that did not fit, at which the next pass begins; null if all members fit. */
         ByteString next;
 
         private long bytes;
@@ -262,7 +274,7 @@ public final class SetCommands {
         };
     }
 
-    /** Reads the options of SINTERCARD and ZINTERCARD. 0 means no limit. */
+    /** Reads the LIMIT option of SINTERCARD and ZINTERCARD. Returns 0 for no limit. */
     static long limit(Invocation call, int position) {
         long limit = 0;
         for (int i = position; i < call.size(); i += 2) {

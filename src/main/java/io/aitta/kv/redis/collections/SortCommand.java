@@ -33,12 +33,20 @@ import java.util.function.Predicate;
 
 /** SORT and SORT_RO. They sort in memory. */
 public final class SortCommand implements Action {
-    /** @param weight null if the key or field that BY names is missing */
+    /**
+     * An element with its sort key.
+     *
+     * @param weight the value to sort by; null if the key or field that BY names is missing
+     * @param score the weight as a number; 0 with ALPHA
+     */
     private record Item(ByteString element, ByteString weight, double score) {}
 
     private final Invocation call;
 
-    /** Patterns have one character for each byte. */
+    /**
+     * The patterns of the GET options. Like the BY pattern, they are decoded as ISO-8859-1, so each character is one
+     * byte.
+     */
     private final List<String> gets = new ArrayList<>();
 
     private String by = "#";
@@ -95,7 +103,10 @@ public final class SortCommand implements Action {
         }
     }
 
-    /** In a sharded table, the sorted key's hash tag must come before the star. */
+    /**
+     * Reads the pattern of BY or GET. In a sharded table, a pattern with a star must have the hash tag of the sorted
+     * key before the star, so that all keys it forms are in the same slot.
+     */
     private String pattern(int position) {
         String pattern = call.bytes(position).toString(StandardCharsets.ISO_8859_1);
         int star = pattern.indexOf('*');
@@ -168,7 +179,11 @@ public final class SortCommand implements Action {
         return Lists.transform(items, Item::element);
     }
 
-    /** Replaces the first star by the element, and reads that string, or with {@code ->name} a field of that hash. */
+    /**
+     * Resolves a pattern of BY or GET for one element. The element replaces the first star, and the result is the key
+     * of a string. If the pattern ends with {@code ->name}, the key is that of a hash, whose field is read. The pattern
+     * {@code #} yields the element itself.
+     */
     private static Optional<ByteString> lookUp(KeySpace keys, String pattern, ByteString element) throws Rejected {
         keys.checkTime();
         int star = pattern.indexOf('*');

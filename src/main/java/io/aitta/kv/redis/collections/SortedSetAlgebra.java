@@ -61,7 +61,10 @@ public final class SortedSetAlgebra implements Action {
 
     private DoubleBinaryOperator aggregate = AGGREGATES.get(0);
 
-    /** AGGREGATE COUNT: the sum of the weights of the sets that have the member. */
+    /**
+     * Whether the call has AGGREGATE COUNT. A member's score is then the sum of the weights of the sets that contain
+     * it.
+     */
     private boolean ignoresScores;
 
     private boolean withScores;
@@ -186,7 +189,10 @@ public final class SortedSetAlgebra implements Action {
         return ignoresScores ? operand.weight() : score * operand.weight();
     }
 
-    /** Looks up a member of the first operand in the others. Empty if it is not in the result. */
+    /**
+     * Returns the aggregated score of a member of the first operand, which is looked up in the other operands; empty if
+     * the member is not in the result.
+     */
     private Optional<Double> scoreInResult(Entry entry, List<Operand> operands) {
         double score = zeroIfNan(weighted(entry.score(), operands.get(0)));
         for (var other : operands.subList(1, operands.size())) {

@@ -60,7 +60,7 @@ public final class SortedSetCommands {
         return new SortedSetValue(call.open(keys, position, VALUE_TYPE_SORTED_SET));
     }
 
-    /** A member as elements of a reply. */
+    /** The elements that stand for a member in a reply: the member, and its score if {@code withScore}. */
     static RedisReply[] elements(Entry entry, boolean withScore) {
         var member = Replies.bulk(entry.member());
         return withScore ? new RedisReply[] {member, Replies.number(entry.score())} : new RedisReply[] {member};
@@ -91,7 +91,7 @@ public final class SortedSetCommands {
         };
     }
 
-    /** ZADD, for a command that has checked its own options and entries. */
+    /** ZADD, for a command such as GEOADD that has parsed and checked its own options and entries. */
     static Action add(Invocation call, Set<String> options, List<Entry> entries) {
         return new Add(call, options, entries);
     }
@@ -215,7 +215,7 @@ public final class SortedSetCommands {
         };
     }
 
-    /** Returns pairs of member and score. */
+    /** Pops up to {@code count} members, and returns an array of member and score for each. */
     private static List<RedisReply> take(SortedSetValue set, boolean highest, long count) {
         var entries = set.take(SortedSetValue.ALL.directed(highest).limited(0, count));
         set.save(highest ? "zpopmax" : "zpopmin");

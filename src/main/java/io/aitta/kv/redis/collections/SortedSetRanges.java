@@ -34,7 +34,7 @@ public final class SortedSetRanges {
         LEX
     }
 
-    /** A range as the client has written it. */
+    /** A parsed range argument, which can be resolved to a {@link Window} once the set is open. */
     @FunctionalInterface
     private interface Range {
         Window in(SortedSetValue set);
@@ -114,7 +114,11 @@ public final class SortedSetRanges {
         private long offset;
         private long limit = -1;
 
-        /** @param fixed null if options choose the order and its direction */
+        /**
+         * @param position the position of the range's first bound
+         * @param fixed the kind of range that the command's name implies, as in ZRANGEBYSCORE; null if the options
+         *     BYSCORE, BYLEX and REV choose the kind and the direction
+         */
         Query(Invocation call, int position, By fixed, boolean isReverse) {
             by = Objects.requireNonNullElse(fixed, By.RANK);
             boolean reverse = isReverse;
@@ -172,7 +176,9 @@ public final class SortedSetRanges {
         };
     }
 
-    /** As with C's strtod, leading spaces are skipped and no digits mean 0. */
+    /**
+     * Parses a score bound, without its "(". As with C's strtod, leading spaces are skipped and an empty text means 0.
+     */
     private static double score(ByteString bound) {
         String text = bound.substring(bound.startsWith(EXCLUSIVE) ? 1 : 0).toStringUtf8();
         return text.isEmpty()
@@ -180,7 +186,13 @@ public final class SortedSetRanges {
                 : Numbers.score(ByteString.copyFromUtf8(text.stripLeading()), "ERR min or max is not a float");
     }
 
-    /** @param after the bracket with which the boundary lies after the member */
+    /**
+     * Converts a lexicographic bound to an inclusive start or an exclusive end. Returns null for "+", which is
+     * unbounded.
+     *
+     * @param after the bracket for which the boundary lies just after the member: "(" for a minimum, and "[" for a
+     *     maximum
+     */
     private static ByteString member(ByteString bound, ByteString after) {
         if (bound.startsWith(EXCLUSIVE) || bound.startsWith(INCLUSIVE)) {
             return bound.startsWith(after) ? Elements.after(bound.substring(1)) : bound.substring(1);

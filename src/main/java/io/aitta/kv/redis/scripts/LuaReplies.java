@@ -16,7 +16,10 @@ import java.util.List;
 
 /** Converts between replies and Lua values, by the rules of Redis. An instance serves one call of a script. */
 final class LuaReplies {
-    /** Protobuf parsers reject 100 levels. */
+    /**
+     * The maximum nesting depth of a script's reply. It stays well below the 100 levels at which protobuf parsers
+     * reject a message.
+     */
     private static final int MAX_DEPTH = 64;
 
     private final KeySpace keys;
@@ -24,7 +27,10 @@ final class LuaReplies {
 
     private boolean isResp3;
 
-    /** The size of the script's reply so far. Tables that share elements can stand for a huge one. */
+    /**
+     * The size in bytes of the script's reply so far. It needs its own limit, because small Lua tables that share
+     * elements can expand to a huge reply.
+     */
     private long bytes;
 
     LuaReplies(KeySpace keys, int maxBytes) {
@@ -183,7 +189,7 @@ final class LuaReplies {
         return text;
     }
 
-    /** Pushes a field of the table on top, if it has this type. */
+    /** Pushes a field of the table on top of the stack, if the field has this type. Returns whether it was pushed. */
     private static boolean pushIf(LuaStack stack, String name, Type type) {
         boolean hasType = stack.get(name) == type;
         if (!hasType) {

@@ -25,7 +25,10 @@ import java.util.Set;
 
 /** One call of a script: its keys and arguments, and the rules for the commands that it sends. */
 public final class ScriptCall {
-    /** The commands of the Redis port that Redis would know in a script. */
+    /**
+     * Commands that exist, but that a script may not call. They get the error "not allowed from script" instead of
+     * "unknown command".
+     */
     private static final Set<String> NOT_ALLOWED = Set.of(
             "auth",
             "client",
@@ -61,16 +64,23 @@ public final class ScriptCall {
     private final int keyCount;
     private final boolean isReadOnly;
 
-    /** The keys whose changes invalidate the caller's cache; null if it has none. */
+    /**
+     * The declared keys if the caller uses CLIENT TRACKING; otherwise null. Only changes of these keys invalidate a
+     * reply that the caller has cached.
+     */
     private Set<ByteString> tracked;
-    /** A key that was used and is not in {@link #tracked}; null if there is none. */
+    /** The first key that the script has used and that is not in {@link #tracked}; null if there is none. */
     private ByteString untracked;
-    /** The reply of a script that writes is not one to cache. */
+    /**
+     * Whether the script has called a write command. Clients do not cache the reply of such a script, so it may use
+     * undeclared keys.
+     */
     private boolean hasWritten;
 
     /**
-     * The receiving node turns EVAL into EVALSHA, and attaches the script. Read-only scripts run on the primary too.
-     * All count as SHRINK, because the rule for full disks applies to each of their commands.
+     * Registers EVALSHA and EVALSHA_RO. The node that receives EVAL turns it into EVALSHA, and attaches the script.
+     * Both commands are registered as writes, so read-only scripts run on the primary too. They count as SHRINK,
+     * because the check for a full disk is made for each command that the script calls.
      */
     public static void register(Registry registry) {
         registry.add(
@@ -172,7 +182,10 @@ public final class ScriptCall {
         return DataCommands.runNested(command, call.table(), keys);
     }
 
-    /** In a sharded table a script sees one slot, so a KEYS or SCAN that could match other keys would be incomplete. */
+    /**
+     * Rejects a KEYS or SCAN whose pattern could match keys outside the slot of the declared keys. In a sharded table a
+     * script sees only that slot, so the result would be silently incomplete.
+     */
     private void requireOneSlot(String name, Arguments scan) {
         if (!call.table().getSharded()
                 || !Feature.COMPLETE_SCRIPT_SCANS.isEnabledAt(call.table().getClusterVersion())) {
@@ -195,7 +208,7 @@ public final class ScriptCall {
                         == KeyHash.slotOf(call.bytes(FIRST_KEY).toByteArray());
     }
 
-    /** The commands that the Redis port serves outside of scripts. */
+    /** Runs ECHO, PING or WAIT. They are not data commands: outside of scripts, the Redis port serves them itself. */
     private static RedisReply executePortCommand(String name, Arguments arguments) {
         return switch (name) {
             case "echo" -> Replies.bulk(requireArity(arguments, 2).bytes(1));

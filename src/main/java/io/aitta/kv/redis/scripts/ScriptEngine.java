@@ -25,7 +25,10 @@ import java.util.Optional;
 
 /** A {@link Sandbox} with the {@code redis} library. Engines are pooled, because they keep their scripts compiled. */
 final class ScriptEngine {
-    /** More scripts than this run at the same time only if they are slow, and then a new engine costs little. */
+    /**
+     * The maximum number of engines in the pool. More scripts than this run at the same time only if they are slow, and
+     * then creating an engine costs comparatively little.
+     */
     private static final int MAX_IDLE = Math.max(8, Runtime.getRuntime().availableProcessors());
 
     private static final ArrayDeque<ScriptEngine> IDLE = new ArrayDeque<>();
@@ -38,7 +41,8 @@ final class ScriptEngine {
             "redis.error_reply", stack -> simpleReply(stack, true),
             "redis.status_reply", stack -> simpleReply(stack, false),
             "redis.sha1hex", ScriptEngine::sha,
-            // Clients cannot write to the node's log, and the binlog always gets all effects.
+            // These functions do nothing: clients may not write to the node's log, and all effects are always
+            // replicated.
             "redis.log", stack -> 0,
             "redis.set_repl", stack -> 0,
             "redis.replicate_commands", stack -> stack.push(true)));
@@ -48,13 +52,16 @@ final class ScriptEngine {
     private LuaReplies replies;
 
     /**
-     * Set when a command of the running script has missed the caches; otherwise null. The script gets an ordinary error,
-     * because an aborted sandbox cannot be reused, and a new one costs more than the disk read. Whatever the script then
-     * does is discarded.
+     * Set when a command of the running script needs a row that is not in memory; otherwise null. The script gets an
+     * ordinary Lua error instead of being aborted, because an aborted sandbox cannot be reused, and a new sandbox costs
+     * more than the disk read. Whatever the script then does is discarded, and this exception is thrown when it ends.
      */
     private RowReader.NotCached miss;
 
-    /** An error in the script is its reply, and keeps its earlier writes. An exception aborts the operation. */
+    /**
+     * Runs a script. An error in the script becomes the reply, and the script's earlier writes remain, as in Redis. An
+     * exception from this method aborts the whole operation.
+     */
     static RedisReply run(ScriptCall call, KeySpace keys) {
         long limitNanos = keys.beginScript();
         var engine = Objects.requireNonNullElseGet(takeIdle(), ScriptEngine::new);
@@ -121,7 +128,10 @@ final class ScriptEngine {
         }
     }
 
-    /** Pushes the script as a function, or returns why it does not compile. */
+    /**
+     * Pushes the compiled script onto the stack. Returns the error message if the script does not compile; otherwise
+     * empty.
+     */
     private Optional<String> load(Script script, LuaStack stack) {
         return sandbox.load(script.getSha(), () -> Scripts.codeOf(script))
                 ? Optional.empty()
@@ -153,7 +163,7 @@ final class ScriptEngine {
 
     private int command(LuaStack stack, boolean raisesErrors) {
         if (miss != null) {
-            // The script has caught the error.
+            // The script has caught the error for the cache miss and calls another command, so abort it.
             throw miss;
         }
         RedisReply reply;

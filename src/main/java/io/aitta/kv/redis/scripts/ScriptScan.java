@@ -16,7 +16,10 @@ import java.util.ArrayList;
 import java.util.Optional;
 import java.util.function.Predicate;
 
-/** KEYS and SCAN in a script, over the keys that it may access. A cursor is the number of the next bucket. */
+/**
+ * KEYS and SCAN in a script, over the keys that the script may access. A cursor is the number of the next bucket to
+ * scan.
+ */
 record ScriptScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnable checkLimits, int maxBytes) {
 
     RedisReply all(Arguments call) {

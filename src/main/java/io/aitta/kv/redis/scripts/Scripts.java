@@ -21,8 +21,8 @@ import java.util.zip.DeflaterInputStream;
 import java.util.zip.InflaterInputStream;
 
 /**
- * Builds the {@link Script}s that commands carry. Each call carries its source, compressed, so a primary needs no copy
- * of its own, and a pipeline or transaction cannot fail halfway because it lacks one.
+ * Builds the {@link Script}s that commands carry. Each call carries the script's compressed source. So a primary needs
+ * no script store of its own, and a pipeline or transaction cannot fail halfway because a primary lacks a script.
  */
 public final class Scripts {
     public static final int MAX_SOURCE_BYTES = 512 << 10;
@@ -73,7 +73,7 @@ public final class Scripts {
         return flags;
     }
 
-    /** @throws RedisException if the script does not compile, or not within the limits */
+    /** @throws RedisException if the script does not compile, or if compiling it exceeds the sandbox's limits */
     public static void compile(Script script, long limitNanos) {
         ScriptEngine.compile(script, limitNanos);
     }
@@ -102,7 +102,10 @@ public final class Scripts {
         return new RedisException("NOSCRIPT No matching script. Please use EVAL.");
     }
 
-    /** Leaves the code only in the first call of each script, so that a transaction can have many calls. */
+    /**
+     * Removes the code from all calls of a script except the first, so that a transaction with many calls stays within
+     * its size limit.
+     */
     public static RedisRequest.Builder deduplicate(RedisRequest.Builder transaction) {
         var seen = new HashSet<String>();
         for (var command : transaction.getCommandsBuilderList()) {

@@ -15,11 +15,17 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
 
-/** The commands and arguments about the {@link IdempotentIds} of a stream. */
+/**
+ * The commands XCFGSET and XIDMPRECORD, and the arguments of XADD, that concern the {@link IdempotentIds} of a stream.
+ */
 final class IdempotentAdd {
     private IdempotentAdd() {}
 
-    /** @param what "producer" or "idempotent" */
+    /**
+     * Reads and validates a producer id or an idempotent id.
+     *
+     * @param what "producer" or "idempotent", for error messages
+     */
     static ByteString id(Invocation call, int position, String what) {
         require(!call.bytes(position).isEmpty(), "the " + what + " ID must not be empty");
         if (call.bytes(position).size() > call.table().getMaxKeyBytes()) {
@@ -28,7 +34,10 @@ final class IdempotentAdd {
         return call.bytes(position);
     }
 
-    /** The name that IDMPAUTO gives an entry, whatever the order of its fields. Imported streams have Redis's names. */
+    /**
+     * The idempotent id that IDMPAUTO derives from an entry's fields, regardless of their order. It must be computed
+     * exactly as in Redis, because imported streams contain ids that Redis has computed.
+     */
     static ByteString nameOf(List<ByteString> fields) {
         long lowSum = 0;
         long highSum = 0;
@@ -74,7 +83,7 @@ final class IdempotentAdd {
         };
     }
 
-    /** 0 if it is not given. */
+    /** Reads one option of XCFGSET. Returns 0 if the option is not given. */
     private static int setting(Invocation call, String name, int max, String unit) {
         long value = 0;
         for (int i = 2; i < call.size(); i += 2) {
@@ -87,7 +96,7 @@ final class IdempotentAdd {
         return (int) value;
     }
 
-    /** XIDMPRECORD key producer name id, which names an entry that exists. */
+    /** {@code XIDMPRECORD key producer name id} records an idempotent id for an entry that exists. */
     static Action record(Invocation call) {
         var producer = id(call, 2, "producer");
         var name = id(call, 3, "idempotent");
@@ -98,7 +107,8 @@ final class IdempotentAdd {
             var ids = stream.idempotentIds();
             var known = ids.find(producer, name, keys.nowMillis());
             if (known.filter(entry::equals).isEmpty()) {
-                // Redis has replicated the command only if it had forgotten the name.
+                // A replayed command may replace a known idempotent id: Redis replicates the command only if it has
+                // succeeded there, so Redis had already forgotten that id.
                 require(
                         known.isEmpty() || keys.isReplaying(),
                         "IID already exists for this producer with a different stream ID");

@@ -17,7 +17,7 @@ import java.util.Optional;
 
 /** A call of XCLAIM or XAUTOCLAIM, which give the idle pending entries of a group to another consumer. */
 final class StreamClaim {
-    /** As in Redis, XAUTOCLAIM examines this many entries for each that it may return. */
+    /** As in Redis, XAUTOCLAIM examines at most COUNT times this many pending entries. */
     private static final int ATTEMPTS_PER_ENTRY = 10;
 
     private final Invocation call;
@@ -113,7 +113,10 @@ final class StreamClaim {
         return Replies.array(Streams.reply(next < ids.size() ? ids.get(next) : StreamId.ZERO), save(), deleted.build());
     }
 
-    /** Claims an entry if it is idle, or forgets it if it was deleted. Returns false if the reply is full. */
+    /**
+     * Claims a pending entry if it has been idle long enough. If the stream entry was deleted, removes it from the
+     * pending entries instead. Returns false, without a change, if the reply is full.
+     */
     private boolean claim(StreamId id) {
         var delivery = group.delivery(id);
         var fields = stream.fieldsOf(id);
@@ -123,7 +126,7 @@ final class StreamClaim {
             return true;
         }
         var item = wantsOnlyIds || fields.isEmpty() ? Streams.reply(id) : Streams.entry(id, fields);
-        // Leaves room for the rows that each claim writes.
+        // The number of claims is limited too, because the rows that they write must fit into the operation.
         if (!call.fitsReply(item) || claimed.getElementsCount() >= Streams.maxItems(call) / ATTEMPTS_PER_ENTRY) {
             return false;
         }

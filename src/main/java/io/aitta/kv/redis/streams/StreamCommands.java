@@ -23,7 +23,10 @@ import io.aitta.kv.stream.StreamValue;
 import java.util.List;
 import java.util.Optional;
 
-/** Registers the commands on streams, and implements those on entries. */
+/**
+ * Registers all commands on streams, and implements the commands on entries: XADD, XTRIM, XDEL, XLEN, XRANGE, XREVRANGE
+ * and XSETID.
+ */
 public final class StreamCommands {
 
     private StreamCommands() {}
@@ -90,8 +93,9 @@ public final class StreamCommands {
     }
 
     /**
-     * The entry that an idempotent XADD repeats; empty if it is new. For a replicated command Redis has decided that, by its own
-     * clock: it sends a new entry with its id, and a duplicate without one.
+     * Returns the id of the entry that an idempotent XADD duplicates; empty if the entry is new. For a replayed
+     * command, Redis has made that decision by its own clock: it replicates a new entry with an explicit id, and a
+     * duplicate without one.
      */
     private static Optional<StreamId> original(
             StreamValue stream, ByteString producer, ByteString name, StreamId given, KeySpace keys) {
@@ -102,7 +106,12 @@ public final class StreamCommands {
         return stream.idempotentIds().find(producer, name, keys.clockMillis());
     }
 
-    /** @param given null to use the time */
+    /**
+     * Returns the id for a new entry.
+     *
+     * @param given the id in the command; null for "*", which derives the id from the current time
+     * @param hasSequence false if the id in the command has "*" as its sequence number
+     */
     private static StreamId nextId(StreamId last, StreamId given, boolean hasSequence, long nowMillis) {
         require(!last.equals(StreamId.MAX), "The stream has exhausted the last possible ID, unable to add more items");
         if (given == null) {
@@ -127,26 +136,29 @@ public final class StreamCommands {
     private static final class Options {
         private static final long DEFAULT_LIMIT = 10_000;
 
-        /** The position after the options. */
+        /** The position of the first argument after the options. */
         int end = 2;
 
         boolean mayCreate = true;
         boolean trims;
 
-        /** Null unless XADD is idempotent. */
+        /** The producer id of IDMP or IDMPAUTO; null if XADD has neither option. */
         ByteString producer;
 
-        /** Null for IDMPAUTO. */
+        /** The idempotent id of IDMP; null without that option. IDMPAUTO derives the id from the entry's fields. */
         private ByteString name;
 
-        /** Null if it is not given. */
+        /** The option KEEPREF, DELREF or ACKED; null if none is given. */
         private References references;
 
         private boolean isApproximate;
         private long maxLength;
         private StreamId lastRemovable = StreamId.MAX;
 
-        /** -1 if it is not given, 0 for none. */
+        /**
+         * The LIMIT option: the maximum number of entries to trim. 0 means no limit, and -1 that the option is not
+         * given.
+         */
         private long limit = -1;
 
         Options(Invocation call, boolean isAdd) {

@@ -151,7 +151,10 @@ final class StreamGroupCommands {
         return release(call, ids, deliveries, isForced);
     }
 
-    /** @param isForced whether entries that are not pending are released too */
+    /**
+     * @param deliveries computes an entry's new delivery count from its old count
+     * @param isForced whether entries that exist but are not pending are released too
+     */
     private static Action release(Invocation call, List<StreamId> ids, LongUnaryOperator deliveries, boolean isForced) {
         return keys -> {
             var stream = Streams.open(call, keys, 1);

@@ -52,7 +52,10 @@ final class StreamInfo {
         }
     }
 
-    /** There is no radix tree, but clients expect its fields. */
+    /**
+     * The fields that begin both forms of XINFO STREAM. Aitta has no radix tree, but clients expect the fields about
+     * it.
+     */
     private Fields header() {
         var fields = new Fields()
                 .add("length", stream.entries().size())
@@ -62,7 +65,7 @@ final class StreamInfo {
                 .add("max-deleted-entry-id", stream.maxDeletedId())
                 .add("entries-added", stream.entriesAdded())
                 .add("recorded-first-entry-id", stream.entries().first());
-        // Other streams look as they do in Redis 7.4.
+        // A stream that has never used idempotent ids gets only the fields of Redis 7.4.
         if (stream.idempotentIds().wasEverUsed()) {
             var state = stream.idempotentIds().stored();
             fields.add("idmp-duration", state.getDurationSeconds())

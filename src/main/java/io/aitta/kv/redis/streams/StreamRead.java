@@ -38,14 +38,16 @@ final class StreamRead {
 
     private int firstKey;
 
-    /** The position of the group's name, which the consumer's follows. */
+    /**
+     * The position of the group's name among the arguments, or 0 for XREAD. The consumer's name is the next argument.
+     */
     private int group;
 
     private long count = Long.MAX_VALUE;
     private long timeoutMillis = -1;
     private boolean isAcknowledged;
 
-    /** For CLAIM: how long a pending entry must have been idle. -1 without that option. */
+    /** The CLAIM option: how long a pending entry must have been idle to be claimed; -1 without that option. */
     private long minIdleMillis = -1;
 
     private StreamRead(Arguments call) {
@@ -78,7 +80,7 @@ final class StreamRead {
         }
     }
 
-    /** Returns the number of its arguments. */
+    /** Reads one option, and returns the number of arguments that it occupies, including its name. */
     private int readOption(Arguments call, int at) {
         String option = Streams.option(call, at);
         switch (option) {
@@ -177,7 +179,7 @@ final class StreamRead {
 
     private RedisReply readAsGroup(Invocation call, KeySpace keys) throws Rejected {
         var name = Streams.newName(call, group + 1);
-        // Fail before the first write.
+        // Check that the later streams have the group too, so that the command fails before its first write.
         for (int i = 1; i < streams.size(); i++) {
             groupOf(call, Streams.open(call, keys, firstKey + i), i);
         }
@@ -221,7 +223,10 @@ final class StreamRead {
         return delivered;
     }
 
-    /** Takes the released entries, and then those that have been idle the longest. It reads all pending entries of the group. */
+    /**
+     * Implements CLAIM: claims the entries that XNACK has released, and then the entries that have been idle the
+     * longest. This reads all pending entries of the group.
+     */
     private List<RedisReply> claimIdle(Delivery to) {
         record Idle(StreamId id, long millis, long release, long deliveries) {}
         var idle = new ArrayList<Idle>();

@@ -33,7 +33,10 @@ public final class Streams {
         return stream;
     }
 
-    /** For commands that begin with a key and a group. */
+    /**
+     * Opens the group of a command whose first arguments are a key and a group, such as XCLAIM. Throws NOGROUP if it is
+     * missing.
+     */
     static ConsumerGroup group(Arguments call, StreamValue stream) {
         return stream.group(call.bytes(2)).orElseThrow(() -> noGroup(call.text(1), call.text(2), ""));
     }
@@ -42,14 +45,20 @@ public final class Streams {
         return new RedisException("NOGROUP No such key '" + key + "' or consumer group '" + group + "'" + context);
     }
 
-    /** For commands that begin with a subcommand, a key and a group. */
+    /**
+     * Opens the group of a command whose first arguments are a subcommand, a key and a group, such as XGROUP SETID.
+     * Throws NOGROUP if it is missing.
+     */
     static ConsumerGroup subcommandGroup(Arguments call, StreamValue stream) {
         return stream.group(call.bytes(3))
                 .orElseThrow(() -> new RedisException(
                         "NOGROUP No such consumer group '" + call.text(3) + "' for key name '" + call.text(2) + "'"));
     }
 
-    /** The name of a group or consumer that may be created. Each pending entry repeats the latter. */
+    /**
+     * Returns the name of a group or consumer that the command may create, after checking its size. The limit is that
+     * of a key, because each pending entry stores its consumer's name.
+     */
     static ByteString newName(Invocation call, int position) {
         if (call.bytes(position).size() > call.table().getMaxKeyBytes()) {
             throw RedisException.tooLarge(
@@ -58,7 +67,10 @@ public final class Streams {
         return call.bytes(position);
     }
 
-    /** The keyspace event of a command that creates its consumer if needed. Ask before it does. */
+    /**
+     * The keyspace event for a command that creates its consumer if the consumer is missing. Must be called before the
+     * consumer is created.
+     */
     static String consumerEvent(ConsumerGroup group, ByteString consumer) {
         return group.consumer(consumer).isEmpty() ? "xgroup-createconsumer" : KeySpace.SILENT;
     }
@@ -73,7 +85,10 @@ public final class Streams {
         return Numbers.read(call.bytes(position)).orElseThrow(() -> new RedisException("ERR " + message));
     }
 
-    /** The option at a position, in upper case; empty if its value is missing. */
+    /**
+     * Returns an option that needs a value, in upper case. Returns an empty string if the option is the last argument,
+     * so that it matches no name.
+     */
     public static String option(Arguments call, int position) {
         return call.hasAfter(position) ? call.word(position) : "";
     }
@@ -104,7 +119,11 @@ public final class Streams {
         return arguments.stream().map(argument -> id(argument.toStringUtf8())).toList();
     }
 
-    /** Reads an end of a range, and returns the outermost id that it includes. */
+    /**
+     * Parses one end of a range of ids, and returns it as an inclusive bound.
+     *
+     * @param isEnd whether this is the upper end, where an id without a sequence number gets the highest one
+     */
     static StreamId bound(String text, boolean isEnd) {
         if (text.equals("-") || text.equals("+")) {
             return text.equals("-") ? StreamId.ZERO : StreamId.MAX;
@@ -140,7 +159,9 @@ public final class Streams {
                 .build();
     }
 
-    /** More items than this never fit into a reply, so no command needs to look at more. */
+    /**
+     * An upper bound for the number of items that fit into a reply, so no command needs to read more items than this.
+     */
     static int maxItems(Invocation call) {
         return call.maxBytes() / Replies.ELEMENT_BYTES + 1;
     }

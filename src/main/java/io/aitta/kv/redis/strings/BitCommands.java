@@ -28,10 +28,13 @@ public final class BitCommands {
     private static final String BAD_OFFSET = "ERR bit offset is not an integer or out of range";
     private static final long MAX_BITS = 1L << 32;
 
-    /** How much of a string BITCOUNT and BITPOS read at a time. */
+    /** How many bytes of a string BITCOUNT and BITPOS read at a time. */
     private static final int WINDOW_BYTES = 64 << 10;
 
-    /** Short operands are padded, so BITOP works on more bytes than it reads. */
+    /**
+     * The limit for the bytes that BITOP processes. Short operands are padded with zeros, so the limit on the bytes
+     * that an operation reads would not bound this work.
+     */
     private static final int MAX_WORK_BYTES = SizeLimits.MAX_REQUEST;
 
     /** The operators of BITOP, each with the least number of source keys. */
@@ -51,12 +54,18 @@ public final class BitCommands {
             this.minSources = minSources;
         }
 
-        /** Adds a byte of a source after the first to what the earlier ones of these have yielded. */
+        /** Folds one byte of a source into {@code rest}, which combines all sources except the first. */
         int accumulate(int rest, int next) {
             return this == AND ? rest & next : this == XOR ? rest ^ next : rest | next;
         }
 
-        /** @param repeated the bits that are set in more than one source after the first */
+        /**
+         * Computes one byte of the result.
+         *
+         * @param first the byte of the first source
+         * @param rest the bytes of the other sources, combined by {@link #accumulate}
+         * @param repeated the bits that are set in more than one of the other sources; only ONE needs them
+         */
         int finish(int first, int rest, int repeated) {
             return switch (this) {
                 case AND, ANDOR -> first & rest;
@@ -82,7 +91,11 @@ public final class BitCommands {
         registry.add("setbit", 4, GROW, Keys.ONE, BitCommands::set);
     }
 
-    /** @param unit the number of bits that the text counts in */
+    /**
+     * Parses an offset, and returns it in bits.
+     *
+     * @param unit the number of bits in one unit of the offset: 1, or the field's width for BITFIELD's {@code #N}
+     */
     static long offset(ByteString text, int unit) {
         long number = Numbers.read(text).orElse(-1);
         if (number < 0 || number > (MAX_BITS - 1) / unit) {
@@ -91,7 +104,7 @@ public final class BitCommands {
         return number * unit;
     }
 
-    /** Opens the string at the command's key, and pads it with zeros to at least so many bits. */
+    /** Opens the string at the command's key, and pads it with zeros to a length of at least {@code bits} bits. */
     static StringValue open(Invocation call, KeySpace keys, long bits) throws Rejected {
         var string = StringValue.open(keys, call.bytes(1), call.defaultTimeToLiveMillis());
         long length = (bits + 7) / 8;
@@ -110,7 +123,7 @@ public final class BitCommands {
         }
     }
 
-    /** Reads 1 to 64 bits as an unsigned number. Those beyond the end are 0. */
+    /** Reads 1 to 64 bits as an unsigned number. Bits beyond the end of the string are 0. */
     static long readBits(StringValue string, long offset, int width) {
         var bytes = bytesAround(string, offset, width);
         long value = 0;
@@ -120,7 +133,9 @@ public final class BitCommands {
         return value;
     }
 
-    /** Writes the lowest 1 to 64 bits of a value, unless the string has them already. */
+    /**
+     * Writes the lowest {@code width} bits (1 to 64) of a value. Writes nothing if the string has those bits already.
+     */
     static void writeBits(StringValue string, long offset, int width, long value) {
         long flipped = (readBits(string, offset, width) ^ value) << (Long.SIZE - width);
         if (flipped != 0) {
@@ -156,7 +171,7 @@ public final class BitCommands {
         };
     }
 
-    /** Offsets of bits; {@code to} is exclusive. */
+    /** A range of bit offsets, from {@code from} (inclusive) to {@code to} (exclusive). */
     private record Span(long from, long to) {
         /** Reads {@code [start [end [BYTE|BIT]]]}. */
         static Span at(Invocation call, int position, int length) {
@@ -169,7 +184,7 @@ public final class BitCommands {
             return new Span(ranks.first(size) * unit, (ranks.first(size) + ranks.count(size)) * unit);
         }
 
-        /** The bits of a byte that are inside the span. */
+        /** A mask of the bits of the byte at {@code index} that are inside the span. */
         int mask(int index) {
             return 0xff >> Math.max(0, from - 8L * index) & 0xff << Math.max(0, 8L * (index + 1) - to);
         }

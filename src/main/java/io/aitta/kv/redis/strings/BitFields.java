@@ -80,7 +80,7 @@ final class BitFields implements Action {
     private final Invocation call;
     private final List<Step> steps = new ArrayList<>();
 
-    /** The offset after the last bit that is written. */
+    /** The bit offset after the last bit that the command writes; 0 if it only reads. */
     private long writtenEnd;
 
     BitFields(Invocation call, boolean mayWrite) {

@@ -19,8 +19,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A call of INCREX, which adds to a number within bounds, and sets its expiry time. The reply is the value and what was added.
- * A sum beyond a bound changes nothing, unless SATURATE asks for the bound instead.
+ * A call of INCREX, which adds to a number within bounds, and sets the key's expiry time. The reply has the resulting
+ * value and the amount that was really added. If the sum is beyond a bound, nothing changes, unless SATURATE clamps the
+ * sum to the bound.
  */
 final class BoundedIncrement implements Action {
     private static final BigDecimal MIN_INTEGER = BigDecimal.valueOf(Long.MIN_VALUE);
@@ -28,18 +29,21 @@ final class BoundedIncrement implements Action {
 
     private final Invocation call;
 
-    /** The positions of the options. Those that exclude each other have one name: BY, or EXPIRY. */
+    /**
+     * The positions of the given options, by name. Options that exclude each other share a name: "BY" for BYINT and
+     * BYFLOAT, and "EXPIRY" for PERSIST, EX and the other times.
+     */
     private final Map<String, Integer> options = new HashMap<>();
 
     private final boolean isDecimal;
     private final BigDecimal amount;
 
-    /** Empty if there is none. */
+    /** Each bound is empty if the number is unbounded on that side, which is possible only with BYFLOAT. */
     private final Optional<BigDecimal> lowerBound;
 
     private final Optional<BigDecimal> upperBound;
 
-    /** In Unix milliseconds; 0 for PERSIST, or if there is no such option. */
+    /** The new expiry time, in Unix milliseconds; 0 for PERSIST, or if the command has no expiry option. */
     private long expiresAtMillis;
 
     BoundedIncrement(Invocation call) {
@@ -59,7 +63,7 @@ final class BoundedIncrement implements Action {
                 "LBOUND can't be greater than UBOUND");
     }
 
-    /** Returns the number of its arguments. */
+    /** Reads one option, and returns the number of arguments that it occupies, including its name. */
     private int readOption(int at) {
         String word = call.word(at);
         int width = word.equals("SATURATE") || word.equals("ENX") || word.equals("PERSIST") ? 1 : 2;
@@ -85,7 +89,11 @@ final class BoundedIncrement implements Action {
         return options.containsKey(name) && Numbers.isInfinite(call.text(options.get(name) + 1));
     }
 
-    /** @param integerLimit the bound of an integer if the option is not given */
+    /**
+     * Reads LBOUND or UBOUND.
+     *
+     * @param integerLimit the default bound for integers. Its sign also tells which infinity means "unbounded"
+     */
     private Optional<BigDecimal> bound(String name, BigDecimal integerLimit) {
         if (!isDecimal) {
             return number(name, name).or(() -> Optional.of(integerLimit));

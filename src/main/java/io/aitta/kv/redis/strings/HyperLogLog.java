@@ -28,7 +28,10 @@ final class HyperLogLog {
     private static final int REGISTER_BITS = 6;
     private static final int REGISTER_MASK = (1 << REGISTER_BITS) - 1;
 
-    /** A register is 1 plus the trailing zeros of so many bits of a hash. */
+    /**
+     * The bits of a hash that are left after the register's index. An element's rank is 1 plus the number of trailing
+     * zeros in these bits, and a register holds the highest rank that it has seen.
+     */
     private static final int RANK_BITS = Long.SIZE - INDEX_BITS;
 
     private static final ByteString MAGIC = ByteString.copyFromUtf8("HYLL");
@@ -55,10 +58,13 @@ final class HyperLogLog {
 
     private final byte[] registers = new byte[REGISTERS];
 
-    /** Once dense, always dense, as in Redis. */
+    /**
+     * Whether a merged HyperLogLog had the dense encoding. As in Redis, the result then never returns to the sparse
+     * encoding.
+     */
     private boolean isDense;
 
-    /** The count in the header of a stored HyperLogLog, unless it is stale. */
+    /** The count in the header of a stored HyperLogLog; empty if it is marked as stale. */
     static OptionalLong cachedCount(ByteString stored) {
         checkHeader(stored);
         long count = littleEndian(stored).getLong(COUNT_AT);
@@ -120,7 +126,7 @@ final class HyperLogLog {
         }
     }
 
-    /** Returns whether a register has changed. */
+    /** Adds an element, and returns whether a register has changed. */
     boolean add(ByteString element) {
         long hash = murmurHash64A(element);
         int index = indexOf(hash);
@@ -145,7 +151,8 @@ final class HyperLogLog {
         for (var element : elements) {
             long hash = murmurHash64A(element);
             int firstBit = HEADER_BYTES * Byte.SIZE + indexOf(hash) * REGISTER_BITS;
-            // The two bytes that end with the register's last bit. The header precedes the first register.
+            // Read the two bytes that end with the byte of the register's last bit. For the first register they include
+            // a byte of the header, so no read is out of bounds.
             int at = (firstBit + REGISTER_BITS - 1) / Byte.SIZE - 1;
             int shift = firstBit - at * Byte.SIZE;
             int bits = current.getShort(at);
@@ -242,7 +249,10 @@ final class HyperLogLog {
         return UnsafeByteOperations.unsafeWrap(out.array());
     }
 
-    /** Returns false if the registers need the dense encoding. */
+    /**
+     * Writes the sparse encoding. Returns false if the registers need the dense encoding, because a value or the result
+     * is too large.
+     */
     private boolean writeSparse(ByteBuffer out) {
         for (int index = 0, length; index < REGISTERS; index += length) {
             int value = registers[index];
@@ -262,7 +272,10 @@ final class HyperLogLog {
         return true;
     }
 
-    /** The number of equal registers from an index on: where the rest first differs from itself, shifted by one. */
+    /**
+     * The length of the run of equal registers that begins at an index. The run ends at the first mismatch between the
+     * registers and the same registers shifted by one.
+     */
     private int runAt(int index) {
         int last = Arrays.mismatch(registers, index, REGISTERS - 1, registers, index + 1, REGISTERS);
         return last < 0 ? REGISTERS - index : last + 1;

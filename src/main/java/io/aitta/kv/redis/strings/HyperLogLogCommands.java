@@ -49,7 +49,10 @@ public final class HyperLogLogCommands {
         return isChanged ? Optional.of(sketch.encode()) : Optional.empty();
     }
 
-    /** Redis caches the count in the string. Here that would turn a read into a replicated write. */
+    /**
+     * PFCOUNT. Unlike Redis, it never stores the computed count in the string, because that would turn a read into a
+     * replicated write.
+     */
     private static Action count(Invocation call) {
         return keys -> {
             var cached = Strings.get(keys, call.bytes(1))

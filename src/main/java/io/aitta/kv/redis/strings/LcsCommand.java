@@ -15,7 +15,7 @@ import java.util.List;
 
 /** LCS: the longest common subsequence of two strings, by dynamic programming. */
 final class LcsCommand implements Action {
-    /** Bounds the time, which is proportional to the product of the lengths. */
+    /** The limit for the product of the two strings' lengths, to which the running time is proportional. */
     private static final int MAX_CELLS = 16 << 20;
 
     /** Consecutive bytes of the subsequence, with their offsets in both strings. */
@@ -83,7 +83,10 @@ final class LcsCommand implements Action {
         return Replies.array(Replies.integer(start), Replies.integer(start + length - 1));
     }
 
-    /** The last match first. */
+    /**
+     * Returns the runs of the longest common subsequence, from the last to the first, which is the order of Redis's
+     * reply.
+     */
     private static List<Match> matches(byte[] a, byte[] b) {
         var skipsFirst = directions(a, b);
         var matches = new ArrayList<Match>();
@@ -104,7 +107,11 @@ final class LcsCommand implements Action {
         return matches;
     }
 
-    /** For each pair of prefixes, whether shortening the first leaves a longer subsequence than shortening the second. */
+    /**
+     * Computes the table for backtracking. Bit {@code i * b.length + j} belongs to the prefixes that end at
+     * {@code a[i]} and {@code b[j]}. It is set if dropping {@code a[i]} leaves a longer common subsequence than
+     * dropping {@code b[j]}.
+     */
     private static BitSet directions(byte[] a, byte[] b) {
         if ((long) a.length * b.length > MAX_CELLS) {
             throw RedisException.tooLarge("product of the strings' lengths", MAX_CELLS);

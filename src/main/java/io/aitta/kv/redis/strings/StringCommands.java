@@ -33,7 +33,10 @@ import java.util.stream.IntStream;
 
 /** Commands on string values. */
 public final class StringCommands {
-    /** The conditions on the value of a key, or on its digest. */
+    /**
+     * The options of SET and DELEX that compare an operand with the key's value (IFEQ, IFNE) or with its digest (IFDEQ,
+     * IFDNE).
+     */
     private static final Set<String> COMPARISONS = Set.of("IFEQ", "IFNE", "IFDEQ", "IFDNE");
 
     private static final int DIGEST_CHARACTERS = 16;
@@ -101,7 +104,11 @@ public final class StringCommands {
         return HexFormat.of().toHexDigits(Xxh3.hash64(value.toByteArray()));
     }
 
-    /** @param comparison one of {@link #COMPARISONS}. A missing key is unequal to everything */
+    /**
+     * Returns whether a comparison holds for a key. A missing key is unequal to every operand.
+     *
+     * @param comparison one of {@link #COMPARISONS}
+     */
     private static boolean compare(KeySpace keys, ByteString key, String comparison, ByteString operand)
             throws Rejected {
         boolean wantsEqual = comparison.endsWith("EQ");
@@ -145,13 +152,13 @@ public final class StringCommands {
         private final ByteString key;
         private final ByteString value;
 
-        /** NX, XX or one of {@link #COMPARISONS}; null: none. */
+        /** NX, XX or one of {@link #COMPARISONS}; null if the command has no condition. */
         private String condition;
 
         private ByteString expected;
         private boolean returnsPrevious;
         private boolean keepsExpiry;
-        /** 0 if the command specifies no expiry. */
+        /** The expiry time in Unix milliseconds; 0 if the command specifies none. */
         private long expiresAtMillis;
 
         SetCommand(Invocation call) {
@@ -190,7 +197,8 @@ public final class StringCommands {
                 return previous;
             }
             if (keepsExpiry) {
-                // Without a name, a change with an expiry time would also cause the event "expire".
+                // Name the keyspace event explicitly. Otherwise the kept expiry time would also cause the event
+                // "expire".
                 keys.put(key, value, keys.keptExpiry(key, 0), "set");
             } else {
                 keys.put(key, value, expiresAtMillis != 0 ? expiresAtMillis : defaultExpiry(call, keys));
@@ -261,7 +269,7 @@ public final class StringCommands {
         };
     }
 
-    /** The keys of MSETEX count key value .. */
+    /** The positions of the keys in {@code MSETEX count key value ...}; empty if the count is invalid. */
     private static List<Integer> countedPairs(Arguments call) {
         long count = call.hasAfter(0) ? Numbers.read(call.bytes(1)).orElse(0) : 0;
         return count < 0 || count > (call.size() - 2) / 2

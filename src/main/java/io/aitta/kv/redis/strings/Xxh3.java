@@ -208,7 +208,7 @@ public final class Xxh3 {
         return one * other ^ multiplyHigh(one, other);
     }
 
-    /** Unsigned, which Java 17 does not offer. */
+    /** The upper 64 bits of an unsigned 128-bit product. Java 17 has only the signed {@link Math#multiplyHigh}. */
     private static long multiplyHigh(long one, long other) {
         return Math.multiplyHigh(one, other) + (one >> 63 & other) + (other >> 63 & one);
     }

@@ -23,8 +23,9 @@ public final class ConsumerGroup {
     private final Map<ByteString, Member> openMembers = new HashMap<>();
 
     /**
-     * Whether a pending entry was written. The change then has the group's row even if that stays the same, because
-     * only that row tells {@link StreamEdits} the name that belongs to the group's number.
+     * Whether this command has written a pending entry. If so, {@link #flush} writes the group's row even if it is
+     * unchanged: the rows of pending entries have only the group's number, and {@link StreamEdits} needs the group's
+     * row in the same change to find the group's name.
      */
     private boolean hasDelivered;
 
@@ -37,7 +38,10 @@ public final class ConsumerGroup {
         pending = new IdIndex(rows, prefix("p"), state.getPending());
     }
 
-    /** See {@link StreamValue} for the kinds of rows. */
+    /**
+     * The start of the names of this group's rows of one kind: "c" for consumers, "p" for pending entries, and "o" for
+     * the entries that each consumer owns. {@link StreamValue} has the layout.
+     */
     private ByteString prefix(String kind) {
         return ByteString.copyFromUtf8("s")
                 .concat(Elements.bigEndian(state.getNumber(), Long.BYTES))
@@ -52,7 +56,11 @@ public final class ConsumerGroup {
                 state.setPending(pending.state()).build().toByteString());
     }
 
-    /** @param before null to write the row in any case */
+    /**
+     * Writes a row if its content has changed.
+     *
+     * @param before the stored content of the row; null to write the row in any case
+     */
     private void update(ByteString rowName, ByteString before, ByteString after) {
         if (!after.equals(before)) {
             rows.update(rowName, after);
@@ -70,12 +78,15 @@ public final class ConsumerGroup {
 
     // ---- position -----------------------------------------------------------------------------------------------
 
-    /** The last id that was delivered. */
+    /** The id of the last entry that was delivered to the group. */
     public StreamId lastId() {
         return StreamId.decode(state.getLastId());
     }
 
-    /** May be {@link StreamValue#UNKNOWN}. */
+    /**
+     * The group's entries-read counter: the number of entries ever added to the stream, up to and including
+     * {@link #lastId}. May be {@link StreamValue#UNKNOWN}.
+     */
     public long entriesRead() {
         return state.getEntriesRead();
     }
@@ -84,7 +95,7 @@ public final class ConsumerGroup {
         state.setLastId(lastId.encode()).setEntriesRead(entriesRead);
     }
 
-    /** Moves past the next entry. */
+    /** Moves the group's position to the entry that is being delivered, and updates {@link #entriesRead}. */
     public void advance(StreamId id) {
         moveTo(id, isCounterValid(id) ? entriesRead() + 1 : stream.addedThrough(id));
     }
@@ -97,7 +108,8 @@ public final class ConsumerGroup {
         var entries = stream.entries();
         if (entries.size() == 0
                 || entries.first().isAfter(lastId()) && entries.first().isAfter(stream.maxDeletedId())) {
-            // The counter would include the entries that were trimmed before the group read them.
+            // The whole stream is unread. The entries-read counter is not used here, because the lag would then include
+            // the entries that were trimmed before the group read them.
             return OptionalLong.of(entries.size());
         }
         long read = isCounterValid(lastId()) ? entriesRead() : stream.addedThrough(lastId());
@@ -118,7 +130,7 @@ public final class ConsumerGroup {
         return pending.get(id).map(row -> StreamValue.parse(StreamDelivery.parser(), row));
     }
 
-    /** Returns whether the entry was pending. */
+    /** Removes an entry from the pending entries of the group and of its consumer. Returns whether it was pending. */
     public boolean acknowledge(StreamId id) {
         var delivery = delivery(id);
         delivery.ifPresent(known -> {
@@ -130,12 +142,16 @@ public final class ConsumerGroup {
         return delivery.isPresent();
     }
 
-    /** Makes an entry pending without a consumer, so that any consumer can claim it at once. */
+    /**
+     * Makes an entry pending without a consumer, so that any consumer can claim it at once (XNACK).
+     *
+     * @param deliveries the entry's new delivery count
+     */
     public void release(StreamId id, long deliveries) {
         release(id, deliveries, state.getLastRelease() + 1);
     }
 
-    /** @param order above 0; released entries are claimed in this order */
+    /** @param order a number above 0; released entries are claimed in ascending order of this number */
     void release(StreamId id, long deliveries, long order) {
         acknowledge(id);
         hasDelivered = true;
@@ -157,7 +173,10 @@ public final class ConsumerGroup {
         });
     }
 
-    /** The number of deliveries after another one. XNACK FATAL sets the highest number, which stays. */
+    /**
+     * Returns an entry's delivery count after one more delivery. The count stays at {@link Long#MAX_VALUE}, which XNACK
+     * FATAL sets.
+     */
     public static long deliveredAgain(long deliveries) {
         return deliveries == Long.MAX_VALUE ? deliveries : deliveries + 1;
     }
@@ -187,7 +206,10 @@ public final class ConsumerGroup {
         return consumer(consumer).orElseThrow();
     }
 
-    /** For reading only, in the order of their names. */
+    /**
+     * Visits the consumers in the order of their names. The action must not change them, because {@link #flush} does
+     * not save these instances.
+     */
     public void forEachConsumer(Consumer<Member> action) {
         stream.forEachNamed(prefix("c"), (consumer, row) -> action.accept(new Member(consumer, row)));
     }
@@ -222,12 +244,12 @@ public final class ConsumerGroup {
             return owned;
         }
 
-        /** When it last tried to read or claim entries. */
+        /** When the consumer last tried to read or claim entries. */
         public long seenMillis() {
             return record.getSeenMillis();
         }
 
-        /** When it last got entries; -1 for never. */
+        /** When the consumer last received entries; -1 if it never has. */
         public long activeMillis() {
             return record.getActiveMillis();
         }
@@ -236,7 +258,11 @@ public final class ConsumerGroup {
             record.setSeenMillis(millis).setActiveMillis(isActive ? millis : activeMillis());
         }
 
-        /** Makes an entry pending for this consumer, whoever had it before. */
+        /**
+         * Makes an entry pending for this consumer, and takes it away from its previous owner.
+         *
+         * @param deliveries the entry's new delivery count
+         */
         public void assign(StreamId id, long deliveredMillis, long deliveries) {
             acknowledge(id);
             var delivery = StreamDelivery.newBuilder()
@@ -248,13 +274,14 @@ public final class ConsumerGroup {
             owned.insert(id, ByteString.EMPTY);
         }
 
-        /** Deletes the consumer with its pending entries, and returns their number. */
+        /** Deletes the consumer and its pending entries, and returns the number of those entries. */
         public long delete() {
             long count = owned.size();
             if (count == pending.size()) {
                 pending.removeThrough(StreamId.MAX, count);
             } else {
-                // An operation exceeds its limits before it has removed this many rows.
+                // Reading more ids would be useless: removing this many rows already exceeds the operation's size
+                // limit.
                 owned.ids(StreamId.ZERO, rows.maxWrittenRows() + 1).forEach(pending::remove);
             }
             owned.removeThrough(StreamId.MAX, count);

@@ -9,8 +9,10 @@ import java.util.Optional;
 import java.util.function.BiPredicate;
 
 /**
- * The rows whose names are a prefix and an id: a stream's entries, or the pending entries of a group or consumer. These
- * are queues, so their owner records the first id, and no read starts among the tombstones before it.
+ * A set of rows that are ordered by stream id, because each name is a common prefix followed by an id. Examples are a
+ * stream's entries, and the pending entries of a group or consumer. Such rows are mostly deleted oldest first, as in a
+ * queue. So the owner of the index stores the first id, and reads start there instead of iterating over the tombstones
+ * before it.
  */
 public final class IdIndex {
     private final Elements rows;
@@ -18,7 +20,10 @@ public final class IdIndex {
     private long size;
     private StreamId first;
 
-    /** Whether {@link #first} is only a lower bound, because its row was removed. */
+    /**
+     * Whether {@link #first} is only a lower bound for the lowest id, because the first row was removed.
+     * {@link #first()} then looks up the real lowest id.
+     */
     private boolean isFirstStale;
 
     IdIndex(Elements rows, ByteString prefix, StreamIndex state) {
@@ -39,7 +44,7 @@ public final class IdIndex {
         return size;
     }
 
-    /** Zero if there are no rows. */
+    /** The lowest id; {@link StreamId#ZERO} if the index is empty. */
     public StreamId first() {
         if (isFirstStale) {
             first = edge(false);
@@ -48,7 +53,7 @@ public final class IdIndex {
         return first;
     }
 
-    /** Zero if there are no rows. */
+    /** The highest id; {@link StreamId#ZERO} if the index is empty. */
     public StreamId last() {
         return edge(size > 1);
     }
@@ -64,7 +69,7 @@ public final class IdIndex {
         return size == 0 || first.isAfter(id) ? Optional.empty() : rows.get(name(id));
     }
 
-    /** Visits the rows between two ids, both included, while the visitor returns true. It must not write. */
+    /** Visits the rows between two ids, both included, while the visitor returns true. The visitor must not write. */
     public void visit(StreamId min, StreamId max, boolean reverse, BiPredicate<StreamId, ByteString> visitor) {
         long[] unseen = {size};
         if (size > 0) {
@@ -76,14 +81,16 @@ public final class IdIndex {
         }
     }
 
-    /** The first ids from {@code min} on, at most {@code limit}, which must be positive. */
+    /**
+     * Returns up to {@code limit} ids that are at least {@code min}, in ascending order. The limit must be positive.
+     */
     public List<StreamId> ids(StreamId min, long limit) {
         var ids = new ArrayList<StreamId>();
         visit(min, StreamId.MAX, false, (id, value) -> ids.add(id) && ids.size() < limit);
         return ids;
     }
 
-    /** The id must be new. */
+    /** Adds a row. The index must not contain the id yet. */
     void insert(StreamId id, ByteString value) {
         rows.insert(name(id), value);
         if (size++ == 0 || !id.isAfter(first)) {
@@ -92,14 +99,18 @@ public final class IdIndex {
         }
     }
 
-    /** The id must exist. */
+    /** Removes a row. The index must contain the id. */
     void remove(StreamId id) {
         rows.remove(name(id));
         size--;
         isFirstStale |= id.equals(first);
     }
 
-    /** Removes the {@code count} rows up to and including an id. */
+    /**
+     * Removes all rows up to and including an id.
+     *
+     * @param count the exact number of those rows
+     */
     void removeThrough(StreamId id, long count) {
         if (count > 0) {
             rows.deleteRange(name(first), end(id), count);

@@ -10,9 +10,10 @@ import io.aitta.proto.record.v1.StreamProducer;
 import java.util.Optional;
 
 /**
- * The names under which producers have recently added entries to a stream, so that XADD can recognize a retry. A name expires when
- * the time in the id of its entry is older than a duration. Later additions remove expired names, so no background work is needed.
- * {@link StreamValue} lists the rows.
+ * The idempotent ids of a stream (XADD IDMP), by which XADD recognizes a retry. A producer chooses an idempotent id for
+ * each entry that it adds. This class calls it the entry's <em>name</em>, to distinguish it from the entry's stream id.
+ * A name expires once the time in the entry's stream id is older than the stream's IDMP-DURATION. Later additions
+ * remove expired names, so no background work is needed. {@link StreamValue} lists the rows.
  */
 public final class IdempotentIds {
     public static final int DEFAULT_SECONDS = 100;
@@ -29,7 +30,10 @@ public final class IdempotentIds {
 
     private static final int ROWS_PER_ID = 3;
 
-    /** More than one, so that removal catches up after a pause. */
+    /**
+     * The maximum number of expired names that one {@link #add} removes. It is above 1, so that the names that expired
+     * during a pause of the producers are eventually all removed.
+     */
     private static final int REMOVALS_PER_ADDITION = 4;
 
     private static final StreamIdempotency DEFAULTS = StreamIdempotency.newBuilder()
@@ -64,7 +68,10 @@ public final class IdempotentIds {
         }
     }
 
-    /** The settings and counters as they were stored. The counters include expired names that are not removed yet. */
+    /**
+     * The settings and counters as they were before this command. The counters include expired names that are not
+     * removed yet.
+     */
     public StreamIdempotency stored() {
         return stored;
     }
@@ -73,7 +80,10 @@ public final class IdempotentIds {
         return !stored.equals(DEFAULTS);
     }
 
-    /** As in Redis, a change forgets all names. */
+    /**
+     * Sets for how long names are remembered, and how many for each producer. As in Redis, changing either setting
+     * forgets all names.
+     */
     public void configure(int seconds, int perProducer) {
         if (seconds != state.getDurationSeconds() || perProducer != state.getMaxIdsPerProducer()) {
             rows.deleteRange(BY_ENTRY, END, ROWS_PER_ID * ids.size() + state.getProducers());
@@ -90,7 +100,7 @@ public final class IdempotentIds {
         state.setDuplicates(state.getDuplicates() + 1);
     }
 
-    /** The entry that was added under a name, unless the name has expired. */
+    /** The id of the entry that a producer has added under a name; empty if the name is unknown or has expired. */
     public Optional<StreamId> find(ByteString producer, ByteString name, long nowMillis) {
         return producer(producer).flatMap(known -> known.find(name)).filter(id -> !isExpired(id, nowMillis));
     }
@@ -99,7 +109,7 @@ public final class IdempotentIds {
         return ids.get(entry).isPresent();
     }
 
-    /** Names a new entry, and removes some expired names. */
+    /** Records the name of a newly added entry, and removes some expired names. */
     public void add(ByteString producer, ByteString name, StreamId entry, long nowMillis) {
         for (int i = 0; i < REMOVALS_PER_ADDITION && ids.size() > 0 && isExpired(ids.first(), nowMillis); i++) {
             remove(ids.first());
@@ -108,7 +118,10 @@ public final class IdempotentIds {
         state.setAdded(state.getAdded() + 1);
     }
 
-    /** Replaces what is known about this name or this entry. A producer that has too many names loses its oldest. */
+    /**
+     * Records an entry's name, and replaces any earlier record with the same entry, or with the same producer and name.
+     * If the producer then has too many names, its oldest name is removed.
+     */
     void put(ByteString producerName, ByteString name, StreamId entry) {
         if (hasName(entry)) {
             remove(entry);
@@ -173,7 +186,7 @@ public final class IdempotentIds {
             return rows.get(nameRow(name)).map(StreamId::decode);
         }
 
-        /** A producer without names is forgotten. */
+        /** Writes the producer's row, or deletes the row if the producer has no names left. */
         void save() {
             if (entries.size() == 0) {
                 rows.remove(row);

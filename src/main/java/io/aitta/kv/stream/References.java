@@ -2,9 +2,9 @@ package io.aitta.kv.stream;
 
 /** What deleting an entry does about the consumer groups that refer to it. The names are the options of Redis. */
 public enum References {
-    /** The entry stays pending. */
+    /** The deleted entry stays pending in the groups that have not acknowledged it. */
     KEEPREF,
-    /** All groups forget the entry. */
+    /** The entry is also removed from the pending entries of all groups. */
     DELREF,
     /** The entry is deleted only if all groups have read and acknowledged it. */
     ACKED

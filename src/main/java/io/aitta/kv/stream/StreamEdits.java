@@ -20,11 +20,18 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The part of {@link io.aitta.kv.types.RedisEdits} for streams, whose rows {@link StreamValue} lists. XCLAIM and XNACK cannot
- * make a deleted entry pending, and then reply that they have done nothing. XGROUP CREATE may fail with BUSYGROUP.
+ * The part of {@link io.aitta.kv.types.RedisEdits} for streams: translates the changed rows of a stream, which
+ * {@link StreamValue} lists, into Redis commands.
+ *
+ * <p>The caller must expect two unusual replies. XCLAIM and XNACK cannot make an entry pending that has been deleted,
+ * and then reply that they have done nothing. XGROUP CREATE is sent for every change of a group, so it fails with
+ * BUSYGROUP if the group exists.
  */
 public final class StreamEdits {
-    /** A group that exists for a moment, because only XGROUP creates a stream without entries. */
+    /**
+     * The name of a group that is created and destroyed at once, because XGROUP CREATE with MKSTREAM is the way to
+     * create a stream without entries.
+     */
     private static final String TEMPORARY_GROUP = "aitta:export";
 
     private final ByteString key;
@@ -32,7 +39,10 @@ public final class StreamEdits {
     private final Map<Long, ByteString> groupNames = new HashMap<>();
     private final List<StreamId> removedEntries = new ArrayList<>();
 
-    /** The XNACK commands, in the order in which their entries will be claimed. */
+    /**
+     * The XNACK commands, each with the release order of its entry. They are sent sorted by that number, so that Redis
+     * lets consumers claim the entries in the same order.
+     */
     private final List<Map.Entry<Long, Element>> releases = new ArrayList<>();
 
     private StreamEdits(ByteString key, List<Element> commands) {
@@ -41,8 +51,9 @@ public final class StreamEdits {
     }
 
     /**
-     * The commands that add a part of a stream. The first part is the one element of {@link #withoutEntries}. The others
-     * have the entries, and the last one ends with the state.
+     * Returns the commands that copy one part of a stream to Redis. The first part must consist of the element that
+     * {@link #withoutEntries} returns. The following parts have the entries, and the last part ends with the "state"
+     * element.
      */
     public static List<Element> load(ByteString key, List<Element> elements) {
         if (elements.get(0).text(0).equals("payload")) {
@@ -56,10 +67,11 @@ public final class StreamEdits {
     }
 
     /**
-     * The first element for {@link #load}, which creates the stream without its entries. It becomes a RESTORE, because no
-     * other command can create a pending entry whose entry was deleted.
+     * Returns the first element for {@link #load}, which creates the stream with its groups but without its entries.
+     * The element becomes a RESTORE command, because no other command can create a pending entry for a stream entry
+     * that was deleted.
      *
-     * @param others all elements but the entries and the state
+     * @param others all elements of the stream except its entries and its "state" element
      */
     public static Element withoutEntries(List<Element> others, Element state) {
         var elements = new ArrayList<>(others);
@@ -72,14 +84,16 @@ public final class StreamEdits {
     }
 
     /**
-     * Adds the commands that repeat a change. Returns false if the key must be copied again instead.
+     * Adds the commands that repeat a change. Returns false if no commands can do so, and the whole key must be copied
+     * again.
      *
-     * @param change without the generation in its names and metadata
-     * @param laterMetadata that of the change, or else of the last change that its operation has made to the stream
+     * @param change a change from whose row names and metadata the collection's generation has been removed
+     * @param laterMetadata the stream's metadata in this change. If the change has none, the metadata in the last
+     *     change that the same operation has made to the stream
      */
     public static boolean translate(Event change, ByteString laterMetadata, List<Element> commands) {
         var edits = new StreamEdits(change.getKey(), commands);
-        // In the order of their names: entries come before groups, and groups before their pending entries.
+        // The rows are sorted by name, so entries come before groups, and a group comes before its pending entries.
         for (var row : change.getFieldsList()) {
             if (!edits.translate(row)) {
                 return false;
@@ -126,13 +140,17 @@ public final class StreamEdits {
         add("XGROUP", "SETID", key, name, lastId, "ENTRIESREAD", group.getEntriesRead());
     }
 
-    /** Deleted ranges of these rows need no command: they belong to a group or a consumer that is deleted. */
+    /**
+     * Translates the row of a consumer or pending entry. Returns false if the key must be copied again. Range deletions
+     * of such rows need no command, because they occur only when a group or consumer is deleted.
+     */
     private boolean changeWithinGroup(HashField row) {
         var name = row.getName();
         var group = groupNames.get(Elements.numberAt(name, 1, Long.BYTES));
         byte kind = name.byteAt(StreamElements.KIND);
         if (group == null) {
-            // The group was destroyed, or only the times of a consumer have changed, which no command can set.
+            // The change does not write the group's row. Either the group was destroyed, or only the times of a
+            // consumer have changed, which no command can set. Any other row cannot be translated.
             return !row.hasValue() || kind == 'c';
         }
         if (kind == 'c') {
@@ -159,7 +177,10 @@ public final class StreamEdits {
         }
     }
 
-    /** Redis removes old idempotent ids by itself, by the same settings. */
+    /**
+     * Translates new settings and new idempotent ids. Removed ids need no command, because Redis removes them itself by
+     * the same settings.
+     */
     private void changeIdempotentIds(HashField row) {
         if (row.getName().equals(IdempotentIds.SETTINGS)) {
             var settings = parse(StreamIdempotency.parser(), row.getValue());
@@ -171,13 +192,20 @@ public final class StreamEdits {
         }
     }
 
-    /** XDEL raises the stream's highest deleted id, and XSETID cannot lower that to 0-0. So the oldest are trimmed. */
+    /**
+     * Adds the commands that remove entries. Returns false if the key must be copied again. The oldest entries are
+     * removed with XTRIM and not with XDEL, because XDEL raises the stream's max-deleted-entry-id, and XSETID cannot
+     * lower that back to 0-0.
+     *
+     * @param later the stream's header after the operation
+     */
     private boolean removeEntries(Event change, StreamHeader later) {
         var first = StreamId.decode(later.getEntries().getFirstId());
         var trimmedThrough = StreamId.ZERO;
         for (var range : change.getDeletedRangesList()) {
             if (range.getFrom().startsWith(StreamValue.ENTRIES)) {
-                // The range ends just after an id.
+                // The exclusive end of the range is the name of the last removed entry with a suffix, which is cut off
+                // here.
                 trimmedThrough = StreamId.decode(range.getTo().substring(0, 1 + StreamId.BYTES));
             }
         }

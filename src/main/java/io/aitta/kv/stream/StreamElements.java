@@ -17,12 +17,18 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Translates between the rows of a {@link StreamValue} and {@link Element}s. An instance decodes one stream, in order. */
+/**
+ * Translates between the rows of a {@link StreamValue} and {@link Element}s. An instance decodes the rows of one
+ * stream, in the order of their names.
+ */
 public final class StreamElements {
-    /** In the name of a group's row, the position of the letter after the group's number. */
+    /**
+     * The offset of the letter that gives the kind of a row within a group ('c', 'o' or 'p'). In the row's name, the
+     * letter follows "s" and the group's number.
+     */
     static final int KIND = 1 + Long.BYTES;
 
-    /** What a stream has until it uses idempotent ids. This element may be left out. */
+    /** The "idempotency" element of a stream that has never used idempotent ids. Such an element may be left out. */
     public static final Element NO_IDEMPOTENCY =
             Element.of("idempotency", IdempotentIds.DEFAULT_SECONDS, IdempotentIds.DEFAULT_PER_PRODUCER, 0, 0);
 
@@ -30,14 +36,20 @@ public final class StreamElements {
 
     private final Map<Long, ByteString> groupNames = new HashMap<>();
 
-    /** Prepares for decoding from a row on, without those before it. */
+    /**
+     * Prepares for decoding from the row {@code name} on. If the groups' rows are skipped, reads the groups' names,
+     * which the elements of consumers and pending entries need.
+     */
     public void skipTo(Elements rows, ByteString name) {
         if (Elements.ORDER.compare(name, StreamValue.GROUPS) > 0) {
             new StreamValue(rows).forEachNamed(StreamValue.GROUPS, this::group);
         }
     }
 
-    /** Empty for a row that loading creates by itself. */
+    /**
+     * Returns the element for a row; empty for a row that {@link #load} rebuilds from other elements, such as an index
+     * row.
+     */
     public Optional<Element> decode(ByteString name, ByteString row) {
         if (name.isEmpty() || name.startsWith(StreamValue.ENTRIES)) {
             return entryId(name).map(id -> Element.of("entry", id).and(StreamValue.fieldsIn(row)));
@@ -91,7 +103,7 @@ public final class StreamElements {
         return Optional.empty();
     }
 
-    /** Whether an element is of a kind that came with Redis 8. */
+    /** Whether an element is of a kind that Redis 8 introduced: a released entry, or something about idempotent ids. */
     public static boolean needsRedis8(Element element) {
         return !element.items().isEmpty() && KINDS_OF_REDIS_8.contains(element.text(0));
     }
@@ -102,7 +114,7 @@ public final class StreamElements {
         return Element.of("group", name, StreamId.decode(group.getLastId()), group.getEntriesRead());
     }
 
-    /** The id as text, if the row is an entry. */
+    /** The id of an entry as text, from the name of its row; empty if the row is not an entry. */
     public static Optional<ByteString> entryId(ByteString name) {
         return name.startsWith(StreamValue.ENTRIES)
                 ? Optional.of(ByteString.copyFromUtf8(StreamId.decode(name).toString()))
@@ -122,7 +134,11 @@ public final class StreamElements {
         return parse(StreamHeader.parser(), metadata).getEntries().getSize();
     }
 
-    /** @throws IllegalArgumentException if the element is malformed, or does not fit the earlier ones */
+    /**
+     * Adds one element to a stream.
+     *
+     * @throws IllegalArgumentException if the element is malformed, or is inconsistent with the elements loaded before
+     */
     public static void load(StreamValue stream, Element element) {
         switch (element.text(0)) {
             case "entry" -> loadEntry(stream, id(element, 1), element);

@@ -9,7 +9,10 @@ public record StreamId(long millis, long sequence) implements Comparable<StreamI
     public static final StreamId MAX = new StreamId(-1, -1);
     public static final int BYTES = 2 * Long.BYTES;
 
-    /** Reads the id at the end of some bytes. Empty bytes, as in a new record, are {@link #ZERO}. */
+    /**
+     * Reads the id from the last {@value #BYTES} bytes, so that a row's name can be passed with its prefix. Empty
+     * bytes, as in an unset protobuf field, yield {@link #ZERO}.
+     */
     public static StreamId decode(ByteString bytes) {
         int at = bytes.size() - BYTES;
         return bytes.isEmpty()
@@ -26,17 +29,17 @@ public record StreamId(long millis, long sequence) implements Comparable<StreamI
                 Long.parseUnsignedLong(text.substring(0, dash)), Long.parseUnsignedLong(text.substring(dash + 1)));
     }
 
-    /** Bytes that sort as ids do. */
+    /** Encodes the id in {@value #BYTES} bytes, whose unsigned order is the order of the ids. */
     public ByteString encode() {
         return Elements.bigEndian(millis, Long.BYTES).concat(Elements.bigEndian(sequence, Long.BYTES));
     }
 
-    /** Wraps around after {@link #MAX}. */
+    /** The next higher id. Wraps around from {@link #MAX} to {@link #ZERO}. */
     public StreamId next() {
         return new StreamId(millis + (sequence == -1 ? 1 : 0), sequence + 1);
     }
 
-    /** Wraps around before {@link #ZERO}. */
+    /** The next lower id. Wraps around from {@link #ZERO} to {@link #MAX}. */
     public StreamId previous() {
         return new StreamId(millis - (sequence == 0 ? 1 : 0), sequence - 1);
     }

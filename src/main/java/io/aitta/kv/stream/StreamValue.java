@@ -35,7 +35,10 @@ import java.util.function.Consumer;
  * </pre>
  */
 public final class StreamValue {
-    /** In place of the number of entries that a group has read, or of its lag, if deletions obscure it. */
+    /**
+     * Stands for a number of entries that cannot be computed because entries were deleted, such as a group's
+     * entries-read counter.
+     */
     public static final long UNKNOWN = -1;
 
     static final ByteString ENTRIES = ByteString.copyFromUtf8("e");
@@ -44,7 +47,7 @@ public final class StreamValue {
     /** Approximate trimming removes multiples of this many entries, as Redis does with its default node size. */
     private static final int TRIM_UNIT = 100;
 
-    /** Approximate trimming stops when it has read this much. */
+    /** Approximate trimming stops when it has read this many bytes of entries. */
     private static final int TRIM_BYTES = 8 << 20;
 
     final Elements rows;
@@ -52,7 +55,7 @@ public final class StreamValue {
     private final IdIndex entries;
     private final Map<ByteString, ConsumerGroup> openGroups = new HashMap<>();
 
-    // Null until they are needed.
+    // Both fields are loaded on first use, and null until then.
     private List<ConsumerGroup> allGroups;
     private IdempotentIds idempotentIds;
 
@@ -70,7 +73,7 @@ public final class StreamValue {
         }
     }
 
-    /** The names and values in a row of {@link #entries}. */
+    /** Decodes a row of {@link #entries} into the entry's field names, each followed by its value. */
     public static List<ByteString> fieldsIn(ByteString row) {
         return parse(StreamEntry.parser(), row).getFieldsList();
     }
@@ -79,7 +82,11 @@ public final class StreamValue {
         return rows.size() > 0;
     }
 
-    /** Logs the changes, if any, and creates the key if it is missing. This object must not be used afterwards. */
+    /**
+     * Logs the changes, if any, and creates the key if it is missing. This object must not be used afterwards.
+     *
+     * @param event the name of the Redis keyspace event, such as {@code xadd}
+     */
     public void save(String event) {
         if (rows.metadata().isEmpty()) {
             rows.insert(ByteString.EMPTY, ByteString.EMPTY);
@@ -119,13 +126,17 @@ public final class StreamValue {
         header.setLastId(lastId.encode()).setEntriesAdded(entriesAdded).setMaxDeletedId(maxDeletedId.encode());
     }
 
-    /** @param id after {@link #lastId} */
+    /**
+     * Appends an entry.
+     *
+     * @param id must be greater than {@link #lastId}
+     */
     public void add(StreamId id, List<ByteString> fields) {
         entries.insert(id, StreamEntry.newBuilder().addAllFields(fields).build().toByteString());
         header.setLastId(id.encode()).setEntriesAdded(entriesAdded() + 1);
     }
 
-    /** Returns whether the entry existed. */
+    /** Deletes an entry as XDEL does, and returns whether the entry existed. */
     public boolean delete(StreamId id) {
         if (entries.get(id).isEmpty()) {
             return false;
@@ -137,7 +148,10 @@ public final class StreamValue {
         return true;
     }
 
-    /** Removes the oldest entries: at most {@code count}, and none after {@code max}. Returns how many. */
+    /**
+     * Removes the oldest entries: at most {@code count}, and none with an id above {@code max}. Returns the number of
+     * removed entries.
+     */
     public long trim(long count, StreamId max, boolean isApproximate) {
         long size = entries.size();
         long wanted = count >= size ? size : isApproximate ? count - count % TRIM_UNIT : count;
@@ -153,8 +167,9 @@ public final class StreamValue {
     }
 
     /**
-     * As {@link #trim}, exactly, and with regard to the groups. ACKED skips the entries that it must keep. This costs a lookup
-     * in each group for each entry.
+     * Trims exactly, like {@link #trim(long, StreamId, boolean)}, but takes the consumer groups into account. With
+     * {@code ACKED}, an entry that a group has not read or acknowledged is skipped. Each entry costs a lookup in each
+     * group.
      */
     public long trim(long count, StreamId max, References references) {
         var last = references != References.ACKED
@@ -165,7 +180,7 @@ public final class StreamValue {
                         .min(Comparator.naturalOrder())
                         .orElse(max);
         var removable = new ArrayList<StreamId>();
-        // An operation exceeds its limits before it has removed more rows than this.
+        // Collecting more ids would be useless: removing this many rows already exceeds the operation's size limit.
         long most = Math.min(count, rows.maxWrittenRows() + 1L);
         if (most > 0) {
             entries.visit(
@@ -184,19 +199,19 @@ public final class StreamValue {
         return removable.size();
     }
 
-    /** Whether a group has yet to read or to acknowledge an id. */
+    /** Whether any group has not read the entry with this id yet, or has not acknowledged it. */
     public boolean isReferenced(StreamId id) {
         return groups().stream()
                 .anyMatch(group ->
                         id.isAfter(group.lastId()) || group.delivery(id).isPresent());
     }
 
-    /** Acknowledges an id in all groups. */
+    /** Removes an id from the pending entries of all groups. */
     public void dropReferences(StreamId id) {
         groups().forEach(group -> group.acknowledge(id));
     }
 
-    /** {@link #save} includes their changes. */
+    /** The stream's idempotent ids. {@link #save} also saves the changes that are made to them. */
     public IdempotentIds idempotentIds() {
         if (idempotentIds == null) {
             idempotentIds = new IdempotentIds(this);
@@ -204,7 +219,9 @@ public final class StreamValue {
         return idempotentIds;
     }
 
-    /** Reads only the entries that stay. */
+    /**
+     * Removes all entries but the newest {@code count}. Reads the entries that stay, and not the ones that are removed.
+     */
     private void keepNewest(long count) {
         var cut = new Cut();
         entries.visit(StreamId.ZERO, StreamId.MAX, true, (id, row) -> cut.pass(id, true) <= count);
@@ -221,7 +238,11 @@ public final class StreamValue {
         entries.removeThrough(cut.id, cut.count);
     }
 
-    /** The last entry to remove, while it is searched. */
+    /**
+     * Tracks the search for the point at which to trim. {@code id} is the newest entry to remove so far, and
+     * {@code count} the number of entries that were visited up to it. {@code passed} and {@code bytes} cover all
+     * visited entries.
+     */
     private static final class Cut {
         StreamId id;
         long count;
@@ -243,7 +264,10 @@ public final class StreamValue {
         return entries.size() > 0 && !entries.first().isAfter(maxDeletedId()) && !id.isAfter(maxDeletedId());
     }
 
-    /** How many entries were ever added up to an id, or {@link #UNKNOWN}. */
+    /**
+     * How many entries were ever added up to and including an id; {@link #UNKNOWN} if the stream's counters do not show
+     * it.
+     */
     long addedThrough(StreamId id) {
         if (entriesAdded() == 0 || id.equals(lastId()) || entries.size() == 0 && !id.isAfter(lastId())) {
             return entriesAdded();
@@ -259,14 +283,14 @@ public final class StreamValue {
         return header.getGroups();
     }
 
-    /** {@link #save} includes the changes of the group. */
+    /** Opens a group; empty if it does not exist. {@link #save} also saves the changes that are made to the group. */
     public Optional<ConsumerGroup> group(ByteString name) {
         return Optional.ofNullable(openGroups.computeIfAbsent(name, absent -> rows.get(GROUPS.concat(name))
                 .map(row -> new ConsumerGroup(this, name, row))
                 .orElse(null)));
     }
 
-    /** For commands that neither create nor destroy groups. */
+    /** Opens all groups. The list is cached, so it must not be used by commands that create or destroy groups. */
     private List<ConsumerGroup> groups() {
         if (allGroups == null) {
             var names = new ArrayList<ByteString>();
@@ -276,12 +300,20 @@ public final class StreamValue {
         return allGroups;
     }
 
-    /** For reading only, in the order of their names. */
+    /**
+     * Visits the groups in the order of their names. The action must not change them, because {@link #save} does not
+     * save these instances.
+     */
     public void forEachGroup(Consumer<ConsumerGroup> action) {
         forEachNamed(GROUPS, (name, row) -> action.accept(new ConsumerGroup(this, name, row)));
     }
 
-    /** @param prefix ends with a letter */
+    /**
+     * Visits the rows whose names begin with a prefix. The action gets each name without the prefix, and the row's
+     * content.
+     *
+     * @param prefix must end with a letter, because the end of the range is found by incrementing the last byte
+     */
     void forEachNamed(ByteString prefix, BiConsumer<ByteString, ByteString> action) {
         byte[] end = prefix.toByteArray();
         end[end.length - 1]++;
@@ -291,7 +323,7 @@ public final class StreamValue {
         });
     }
 
-    /** The name must be new. */
+    /** Creates a group. The stream must not have a group with this name yet. */
     public ConsumerGroup createGroup(ByteString name) {
         rows.insert(
                 GROUPS.concat(name),

@@ -13,13 +13,15 @@ public final class ByteSizes {
 
     private ByteSizes() {}
 
-    /** Parses a size; empty if the text is malformed. */
+    /** Parses a size; empty if the text is malformed, or the bytes do not fit into a long. */
     public static OptionalLong parse(String text) {
         Matcher form = FORM.matcher(text);
-        return form.matches()
-                ? OptionalLong.of(
-                        Long.parseLong(form.group(1)) << 10 * Math.max(0, UNITS.indexOf(String.valueOf(form.group(2)))))
-                : OptionalLong.empty();
+        if (!form.matches()) {
+            return OptionalLong.empty();
+        }
+        long count = Long.parseLong(form.group(1));
+        int shift = 10 * Math.max(0, UNITS.indexOf(String.valueOf(form.group(2))));
+        return count <= Long.MAX_VALUE >> shift ? OptionalLong.of(count << shift) : OptionalLong.empty();
     }
 
     /** Formats a size with one decimal, in the largest unit that fits. */

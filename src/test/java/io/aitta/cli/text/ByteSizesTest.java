@@ -9,6 +9,7 @@ class ByteSizesTest {
     void unitsAreBinaryAndDefaultToBytes() {
         assertThat(ByteSizes.parse("4096")).hasValue(4096);
         assertThat(ByteSizes.parse("7B")).hasValue(7);
+        assertThat(ByteSizes.parse("17179869184GiB")).as("2^64 bytes").isEmpty();
         assertThat(ByteSizes.parse("64KiB")).hasValue(65_536);
         assertThat(ByteSizes.parse("1MiB")).hasValue(1 << 20);
         assertThat(ByteSizes.parse("2GiB")).hasValue(2L << 30);

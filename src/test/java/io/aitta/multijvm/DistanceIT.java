@@ -1,5 +1,8 @@
 package io.aitta.multijvm;
 
+import org.junit.jupiter.api.Tag;
+import io.aitta.proto.v1.Role;
+import io.aitta.Await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.client.AittaFuture;
@@ -17,6 +20,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Three nodes with default timeouts, 80 ms apart, with jitter and the stalls of lost packets. */
 @Timeout(300)
+@Tag("alone")
 class DistanceIT {
     private static final Duration DEADLINE = Duration.ofSeconds(20);
     private static final int INCREMENTS = 500;
@@ -30,6 +34,12 @@ class DistanceIT {
                 .withRoundTrip(Duration.ofMillis(80))
                 .start();
         cluster.awaitWhole();
+        // Any replica may win the first election. It then transfers its role to the preferred one, which takes a term.
+        Await.until(
+                "the preferred replicas are the primaries",
+                Duration.ofMinutes(1),
+                () -> cluster.topology().getPartitionsList().stream()
+                        .allMatch(partition -> partition.getReplicas(0).getRole() == Role.ROLE_PRIMARY));
         try (var load = Load.on(cluster, "default", stage.random(), DEADLINE)) {
             var terms = termsOf(cluster);
             long disconnections = disconnectionsOf(cluster);

@@ -1,19 +1,19 @@
 package io.aitta.multijvm;
 
-import org.junit.jupiter.api.Tag;
-import io.aitta.proto.v1.Role;
-import io.aitta.Await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.client.AittaFuture;
 import io.aitta.client.AittaTable;
 import io.aitta.client.IncrementResult;
 import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.Role;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;

@@ -21,16 +21,26 @@ class ScriptCommandsTest extends RedisNodeFixture {
         new Random(1).nextBytes(noise);
         String source = "return 1 -- " + HexFormat.of().formatHex(noise);
         String sha = (String) client.call("SCRIPT", "LOAD", source);
+        int before = valuesThatFitBeside(sha);
         client.call("MULTI");
         client.call("EVALSHA", sha, "0");
         client.call("RESET");
+        assertThat(valuesThatFitBeside(sha)).isEqualTo(before);
+    }
+
+    /** Counts the values, each smaller than the script, that fit into a transaction with the script. */
+    private int valuesThatFitBeside(String sha) {
         client.call("MULTI");
         assertThat(client.call("EVALSHA", sha, "0")).isEqualTo("QUEUED");
-        String value = "x".repeat(500_000);
-        for (int i = 0; i < 15; i++) {
-            assertThat(client.call("SET", "k", value)).isEqualTo("QUEUED");
+        String value = "x".repeat(300_000);
+        int count = 0;
+        Object reply;
+        while ((reply = client.call("SET", "k", value)).equals("QUEUED")) {
+            count++;
         }
-        assertThat(client.call("SET", "k", value)).asString().startsWith("-ERR the transaction exceeds");
+        assertThat(reply).asString().startsWith("-ERR the transaction exceeds");
+        client.call("DISCARD");
+        return count;
     }
 
     @Test

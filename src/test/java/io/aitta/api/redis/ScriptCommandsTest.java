@@ -17,10 +17,11 @@ class ScriptCommandsTest extends RedisNodeFixture {
     @Test
     void resetForgetsTheScriptsOfATransaction() {
         // A script is stored compressed, so its size must come from random bytes.
-        byte[] noise = new byte[400_000];
+        byte[] noise = new byte[120_000];
         new Random(1).nextBytes(noise);
         String source = "return 1 -- " + HexFormat.of().formatHex(noise);
         String sha = (String) client.call("SCRIPT", "LOAD", source);
+        assertThat(sha).matches("[0-9a-f]{40}");
         int before = valuesThatFitBeside(sha);
         client.call("MULTI");
         client.call("EVALSHA", sha, "0");
@@ -32,7 +33,7 @@ class ScriptCommandsTest extends RedisNodeFixture {
     private int valuesThatFitBeside(String sha) {
         client.call("MULTI");
         assertThat(client.call("EVALSHA", sha, "0")).isEqualTo("QUEUED");
-        String value = "x".repeat(300_000);
+        String value = "x".repeat(100_000);
         int count = 0;
         Object reply;
         while ((reply = client.call("SET", "k", value)).equals("QUEUED")) {

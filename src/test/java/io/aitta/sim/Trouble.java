@@ -7,6 +7,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.function.Consumer;
 
 /** Causes faults according to the {@link Plan}. At every tick, each kind of fault may begin. */
 final class Trouble {
@@ -107,28 +108,27 @@ final class Trouble {
     /** With churn, a new primary often crashes soon after its election. */
     void onNewPrimary(SimReplica primary) {
         if (happens(plan.churn)) {
-            int incarnation = primary.incarnation();
             long most = world.random.nextBoolean() ? plan.churnNanos : plan.churnNanos / 10;
-            world.scheduler.after(world.random.nextLong(most), () -> {
-                if (world.troubled() && primary.incarnation() == incarnation) {
-                    primary.crash(true);
-                    world.restartSoon(primary);
-                }
-            });
+            crashAfter(world.random.nextLong(most), primary, world::restartSoon);
         }
     }
 
     /** The primary stays down for a while, so that a replica with other entries can replace it. */
     void onFirstCommit(SimReplica primary) {
         if (happens(plan.crashAtFirstCommit)) {
-            int incarnation = primary.incarnation();
-            world.scheduler.after(0, () -> {
-                if (world.troubled() && primary.incarnation() == incarnation) {
-                    primary.crash(true);
-                    world.restartLater(primary);
-                }
-            });
+            crashAfter(0, primary, world::restartLater);
         }
+    }
+
+    /** Crashes the victim after the delay, unless the victim has restarted or the faults have ended by then. */
+    private void crashAfter(long delayNanos, SimReplica victim, Consumer<SimReplica> restart) {
+        int incarnation = victim.incarnation();
+        world.scheduler.after(delayNanos, () -> {
+            if (world.troubled() && victim.incarnation() == incarnation) {
+                victim.crash(true);
+                restart.accept(victim);
+            }
+        });
     }
 
     private void crash() {

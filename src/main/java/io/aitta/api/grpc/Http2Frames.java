@@ -22,6 +22,7 @@ final class Http2Frames {
 
     // Flags.
     static final int END_STREAM = 0x1;
+    static final int ACK = 0x1;
     static final int END_HEADERS = 0x4;
     static final int PADDED = 0x8;
     static final int PRIORITY = 0x20;
@@ -71,6 +72,21 @@ final class Http2Frames {
         return frame(GOAWAY, payload.putInt(Integer.MAX_VALUE).putInt(errorCode).put(text));
     }
 
+    /** @param text exactly eight ASCII characters, which the acknowledgement repeats */
+    static ByteString ping(int flags, String text) {
+        return frame(PING, flags, ByteBuffer.wrap(text.getBytes(StandardCharsets.US_ASCII)));
+    }
+
+    /** Whether a sequence of complete frames contains one that equals {@code frame}. */
+    static boolean contains(ByteString frames, ByteString frame) {
+        for (int offset = 0; offset < frames.size(); offset += HEADER_BYTES + readInt(frames, offset, 3)) {
+            if (frames.drop(offset).take(frame.size()).equals(frame)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** Whether one complete frame is a GOAWAY that reports a connection error. */
     static boolean isConnectionError(ByteString frame) {
         return frame.apply(3) == GOAWAY && errorCode(frame) != NO_ERROR;
@@ -91,8 +107,14 @@ final class Http2Frames {
 
     /** A frame without flags on stream 0. */
     private static ByteString frame(int type, ByteBuffer payload) {
+        return frame(type, 0, payload);
+    }
+
+    /** A frame on stream 0. */
+    private static ByteString frame(int type, int flags, ByteBuffer payload) {
         var frame = ByteBuffer.allocate(HEADER_BYTES + payload.capacity());
-        frame.putInt((payload.capacity() << 8) | type).put((byte) 0).putInt(0).put(payload.array());
+        frame.putInt((payload.capacity() << 8) | type);
+        frame.put((byte) flags).putInt(0).put(payload.array());
         return ByteString.fromArrayUnsafe(frame.array());
     }
 }

@@ -42,6 +42,12 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
      */
     private static final Duration EVICTION_LINGER = Duration.ofMillis(10);
 
+    /** How long a graceful close waits for the client to acknowledge {@link #LAST_PING}. */
+    static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(1);
+
+    private static final ByteString LAST_PING = Http2Frames.ping(0, "draining");
+    private static final ByteString LAST_PING_ACK = Http2Frames.ping(Http2Frames.ACK, "draining");
+
     private static final int CHUNK_OVERHEAD_BYTES = 48;
 
     /**
@@ -87,6 +93,12 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
          */
         AWAITING_PREFACE,
         OPEN,
+        /**
+         * The engine has finished gracefully, and the guard discards input until the client acknowledges a PING, which
+         * proves that the client has read all responses and the GOAWAY. If the socket closed earlier, a client that is
+         * still writing would get a broken pipe, and would never learn which of its requests were executed.
+         */
+        DRAINING,
         /** The final bytes are being flushed. All other traffic is blocked. */
         CLOSING
     }
@@ -135,7 +147,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
 
                 @Override
                 public void onUpstreamFinish() {
-                    if (state == State.OPEN) {
+                    if (state == State.OPEN || state == State.DRAINING) {
                         completeStage();
                     } else {
                         abort();
@@ -172,7 +184,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
                 @Override
                 public void onUpstreamFinish() {
                     if (state == State.OPEN) {
-                        completeStage();
+                        startDraining();
                     } else if (state == State.AWAITING_PREFACE) {
                         // Abort, because a regular close would wait for a TLS handshake that may never complete.
                         abort();
@@ -191,8 +203,39 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
             if (state != State.CLOSING && !streams.account().isClosed()) {
                 chunks.add(bytes);
                 chunksBytes += bytes.size() + CHUNK_OVERHEAD_BYTES;
-                forward();
+                if (state == State.DRAINING) {
+                    drain();
+                } else {
+                    forward();
+                }
                 tryPull(fromClient);
+            }
+        }
+
+        private void startDraining() {
+            state = State.DRAINING;
+            frames = ByteString.emptyByteString();
+            complete(toEngine);
+            emit(toClient, LAST_PING);
+            scheduleOnce(State.DRAINING, DRAIN_TIMEOUT);
+            drain();
+        }
+
+        /** Discards the input, and closes the connection if the input acknowledges {@link #LAST_PING}. */
+        private void drain() {
+            try {
+                while (!chunks.isEmpty()) {
+                    if (Http2Frames.contains(validator.add(chunks.remove()), LAST_PING_ACK)) {
+                        completeStage();
+                        return;
+                    }
+                }
+                chunksBytes = 0;
+                memory.resize(validator.heldBytes());
+            } catch (Http2Violation violation) {
+                state = State.CLOSING;
+                onError.accept(violation.getMessage());
+                abort();
             }
         }
 
@@ -286,7 +329,11 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
 
         @Override
         public void onTimer(Object key) {
-            abort();
+            if (state == State.DRAINING) {
+                completeStage();
+            } else {
+                abort();
+            }
         }
 
         /**

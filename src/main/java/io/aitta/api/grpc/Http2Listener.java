@@ -13,7 +13,11 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLEngine;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
@@ -64,6 +68,9 @@ final class Http2Listener {
     private final MemoryBudget budget;
     private final ConnectionLimit limit;
     private final HttpConnections connections;
+    /** One future for each open socket, which completes when that socket closes. A socket outlives its engine. */
+    private final Set<CompletableFuture<Void>> sockets = ConcurrentHashMap.newKeySet();
+
     private final LogLimiter errorLog =
             new LogLimiter(1, count -> LOG.warn("{} more gRPC connections were closed for errors", count));
 
@@ -93,9 +100,18 @@ final class Http2Listener {
                 .run(materializer);
     }
 
-    /** Sends GOAWAY on all connections, and closes each when its requests are done, or else after {@code timeout}. */
+    /**
+     * Sends GOAWAY on all connections, and ends each when its requests are done, or else after {@code timeout}. Then
+     * waits for up to {@link Http2Guard#DRAIN_TIMEOUT} until the clients have read their last responses.
+     */
     CompletionStage<Done> closeConnections(Duration timeout) {
-        return connections.closeAll(timeout);
+        return connections.closeAll(timeout).thenCompose(ended -> socketsClosed());
+    }
+
+    private CompletionStage<Done> socketsClosed() {
+        return CompletableFuture.allOf(sockets.toArray(new CompletableFuture<?>[0]))
+                .completeOnTimeout(null, Http2Guard.DRAIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .thenApply(closed -> Done.getInstance());
     }
 
     private void serve(IncomingConnection connection) {
@@ -116,11 +132,15 @@ final class Http2Listener {
                         socket, Keep.<HttpConnections.Handle, CompletionStage<Done>>both())
                 .withAttributes(engine.attributes(client))
                 .run(materializer);
+        var closed = new CompletableFuture<Void>();
+        sockets.add(closed);
         connections.add(running.first());
         running.second().whenComplete((done, failure) -> {
             connections.remove(running.first());
             account.close();
             limit.release();
+            sockets.remove(closed);
+            closed.complete(null);
         });
     }
 

@@ -311,6 +311,10 @@ public final class Transport implements AutoCloseable {
 
         @Override
         public ClientStreamTracer newClientStreamTracer(ClientStreamTracer.StreamInfo info, Metadata headers) {
+            if (info.isTransparentRetry()) {
+                // gRPC repeats a call by itself only if the node has not processed it, for example after GOAWAY.
+                sent.set(false);
+            }
             return new ClientStreamTracer() {
                 @Override
                 public void streamCreated(Attributes transport, Metadata headers) {

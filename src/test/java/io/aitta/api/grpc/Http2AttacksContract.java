@@ -1,5 +1,6 @@
 package io.aitta.api.grpc;
 
+import static io.aitta.api.grpc.RawHttp2.ACK;
 import static io.aitta.api.grpc.RawHttp2.CONTINUATION;
 import static io.aitta.api.grpc.RawHttp2.DATA;
 import static io.aitta.api.grpc.RawHttp2.END_HEADERS;
@@ -8,6 +9,7 @@ import static io.aitta.api.grpc.RawHttp2.GOAWAY;
 import static io.aitta.api.grpc.RawHttp2.HEADERS;
 import static io.aitta.api.grpc.RawHttp2.HEALTH_CHECK;
 import static io.aitta.api.grpc.RawHttp2.NEWEST_ENTRY;
+import static io.aitta.api.grpc.RawHttp2.PING;
 import static io.aitta.api.grpc.RawHttp2.RST_STREAM;
 import static io.aitta.api.grpc.RawHttp2.SETTINGS;
 import static io.aitta.api.grpc.RawHttp2.ascii;
@@ -245,6 +247,22 @@ abstract class Http2AttacksContract {
             client.readUntilClosed();
             closed.get(20, TimeUnit.SECONDS);
             new RawHttp2(silent).readUntilClosed();
+        }
+    }
+
+    @Test
+    void aGracefulShutdownAsksTheClientToConfirmThatItHasReadTheGoaway() throws Exception {
+        try (var own = newServer();
+                var client = connect(own)) {
+            client.start(frame(HEADERS, END_HEADERS, 1, HEALTH_CHECK), emptyMessage(1));
+            assertThat(client.next(DATA).stream()).isEqualTo(1);
+            var closed = own.server.close(Duration.ofMinutes(5)).toCompletableFuture();
+            assertThat(client.next(GOAWAY).errorCode()).isZero();
+            var acknowledgement = frame(PING, ACK, 0, client.next(PING).payload());
+            // A request that has crossed the GOAWAY gets no response.
+            client.send(frame(HEADERS, END_HEADERS, 3, HEALTH_CHECK), emptyMessage(3), acknowledgement);
+            assertThat(client.readUntilClosed()).isEmpty();
+            closed.get(20, TimeUnit.SECONDS);
         }
     }
 

@@ -23,6 +23,7 @@ public final class RawHttp2 implements AutoCloseable {
     public static final int CONTINUATION = 9;
 
     public static final int END_STREAM = 1;
+    public static final int ACK = 1;
     public static final int END_HEADERS = 4;
 
     /** The header block of a health check. It leaves the dynamic table as it is. */

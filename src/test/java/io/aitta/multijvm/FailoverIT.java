@@ -23,7 +23,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(360)
 @Tag("alone")
 class FailoverIT {
+    /** The limit that README.md and docs/CONSISTENCY.md state. Their table of measured gaps is this test's output. */
     private static final Duration LIMIT = Duration.ofSeconds(5);
+
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(60);
 
     @RegisterExtension

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import io.aitta.client.DeleteOutcome;
+import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.MigrationPhase;
@@ -25,8 +26,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /**
  * A node that takes part in the move of a replica loses power. The move must be finished or rolled back, no acknowledged
  * write may be lost, and no node may keep data that it should not have. Each round chooses another node and another step of
- * the move. A step may be over before the test sees it; {@code MoveFaultsSimulationTest} covers all steps reliably, in
- * order.
+ * the move.
+ *
+ * <p>The first round must hit the snapshot transfer, which is slowed down for that. The other steps take milliseconds, so
+ * their rounds cut the power at the step or soon after it; {@code MoveFaultsSimulationTest} hits every step exactly.
  */
 @Timeout(3600)
 class MigrationFaultsIT {
@@ -38,6 +41,10 @@ class MigrationFaultsIT {
     private static final String TABLE = "moved";
     private static final int PARTITIONS = 4;
     private static final int FILLING = 192;
+    /** Its hash tag puts all of the filling into the partition that moves. */
+    private static final String FILLING_PREFIX = "{filling}-";
+    /** The number of moves in which the test tries to hit a snapshot transfer. A starved test JVM can miss one. */
+    private static final int ATTEMPTS = 3;
 
     private enum Victim {
         ORCHESTRATOR,
@@ -49,17 +56,14 @@ class MigrationFaultsIT {
     private record Fault(MigrationPhase step, Victim victim) {}
 
     private static final List<MigrationPhase> STEPS = List.of(
-            MigrationPhase.MIGRATION_PHASE_WAITING,
             MigrationPhase.MIGRATION_PHASE_SNAPSHOT,
+            MigrationPhase.MIGRATION_PHASE_WAITING,
             MigrationPhase.MIGRATION_PHASE_CATCHING_UP,
             MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER,
             MigrationPhase.MIGRATION_PHASE_LEAVING);
 
     @RegisterExtension
     final Stage stage = new Stage();
-
-    /** How often a node lost power at exactly the planned step. */
-    private int asMeant;
 
     @Test
     void aMoveCompletesOrRollsBackCleanlyAfterAPowerCutOfAnyNodeAtAnyStep() {
@@ -83,31 +87,39 @@ class MigrationFaultsIT {
         commands.awaitSettled();
         fill(cluster);
         try (var load = Load.on(cluster, TABLE, stage.random(), DEADLINE)) {
-            int first = stage.random().nextInt(STEPS.size() * Victim.values().length);
+            int firstVictim = stage.random().nextInt(Victim.values().length);
             for (int round = 0; round < ROUNDS; round++) {
                 // Consecutive rounds differ in both the step and the victim.
-                int number = first + round;
-                var fault =
-                        new Fault(STEPS.get(number % STEPS.size()), Victim.values()[number % Victim.values().length]);
-                load.beBusy(Duration.ofSeconds(10));
-                round(cluster, commands, fault);
-                load.awaitProgress();
+                var victim = Victim.values()[(firstVictim + round) % Victim.values().length];
+                inject(cluster, commands, load, new Fault(STEPS.get(round % STEPS.size()), victim));
             }
             removeFilling(cluster);
             load.verify();
             stage.say("%s", load.summary());
         }
-        stage.say("%d of %d were met at the step that was meant", asMeant, ROUNDS);
         verifyNothingIsLeft(cluster);
     }
 
-    /** Writes so much data that a snapshot transfer takes some seconds. */
+    private void inject(Cluster cluster, AdminCommands commands, Load load, Fault fault) {
+        boolean mustHit = fault.step() == MigrationPhase.MIGRATION_PHASE_SNAPSHOT;
+        var hit = new ArrayList<MigrationPhase>();
+        do {
+            load.beBusy(Duration.ofSeconds(10));
+            hit.add(round(cluster, commands, fault));
+            load.awaitProgress();
+        } while (mustHit && !hit.contains(fault.step()) && hit.size() < ATTEMPTS);
+        if (mustHit) {
+            assertThat(hit).as("the steps at which a node lost power").contains(fault.step());
+        }
+    }
+
+    /** Writes 6 MiB, so that a snapshot transfer takes six seconds. */
     private void fill(Cluster cluster) {
         var table = cluster.client(DEADLINE).table(TABLE);
         for (int i = 0; i < FILLING; i++) {
             var bytes = new byte[32 << 10];
             stage.random().nextBytes(bytes);
-            table.set(Load.bytes("filling-" + i), com.google.protobuf.ByteString.copyFrom(bytes))
+            table.set(Load.bytes(FILLING_PREFIX + i), com.google.protobuf.ByteString.copyFrom(bytes))
                     .await();
         }
     }
@@ -115,17 +127,18 @@ class MigrationFaultsIT {
     /** Removes the data of {@link #fill}, because it was written before the load started to watch the table. */
     private static void removeFilling(Cluster cluster) {
         var keys = IntStream.range(0, FILLING)
-                .mapToObj(i -> Load.bytes("filling-" + i))
+                .mapToObj(i -> Load.bytes(FILLING_PREFIX + i))
                 .toList();
         assertThat(cluster.client(DEADLINE).table(TABLE).multiDelete(keys).await())
                 .hasSize(FILLING)
                 .allMatch(DeleteOutcome.Deleted.class::isInstance);
     }
 
-    private void round(Cluster cluster, AdminCommands commands, Fault fault) {
+    /** Moves a replica, cuts the power of a node, and returns the step that the move had reached by then. */
+    private MigrationPhase round(Cluster cluster, AdminCommands commands, Fault fault) {
+        int slot = KeyHash.slotOf(Load.bytes(FILLING_PREFIX).toByteArray());
         var partition = cluster.topology().getPartitionsList().stream()
-                .filter(one -> one.getTable().equals(TABLE))
-                .skip(stage.random().nextInt(PARTITIONS))
+                .filter(one -> one.getTable().equals(TABLE) && one.getFirstSlot() <= slot && slot <= one.getLastSlot())
                 .findFirst()
                 .orElseThrow();
         var holders = nodesOf(partition);
@@ -146,9 +159,6 @@ class MigrationFaultsIT {
             awaitStep(commands, id, MigrationPhase.MIGRATION_PHASE_SNAPSHOT);
         }
         var met = awaitStep(commands, id, fault.step());
-        if (met == fault.step()) {
-            asMeant++;
-        }
         var victim =
                 switch (fault.victim()) {
                     case ORCHESTRATOR -> cluster.orchestrator();
@@ -178,6 +188,7 @@ class MigrationFaultsIT {
             assertThat(outcome).isIn(MigrationPhase.MIGRATION_PHASE_FAILED, MigrationPhase.MIGRATION_PHASE_CANCELLED);
             assertThat(now).isEqualTo(holders);
         }
+        return met;
     }
 
     /** Waits for a phase of a move, and returns it, or a later phase if the wanted one was too short to be seen. */

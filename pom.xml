@@ -22,8 +22,11 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
-    <!-- A small common pool would start a thread for every asynchronous stage of a CompletableFuture. -->
-    <aitta.test.jvm>-Xms1g -Xmx1g -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -Djava.util.concurrent.ForkJoinPool.common.parallelism=4</aitta.test.jvm>
+    <!--
+      A small common pool would start a thread for every asynchronous stage of a CompletableFuture.
+      Only a JVM on Linux knows the option for huge pages.
+    -->
+    <aitta.test.jvm>-Xms1g -Xmx1g -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Djava.util.concurrent.ForkJoinPool.common.parallelism=4</aitta.test.jvm>
     <!-- The JUnit tags of the fast tier; the profiles 'slow' and 'packaging' have the rest. -->
     <aitta.slow>false</aitta.slow>
     <aitta.tests>!(slow | packaging)</aitta.tests>

@@ -294,6 +294,8 @@ final class Cluster implements AutoCloseable {
                 "-Xmx" + heap,
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
+                // Otherwise loading the classes causes several full collections.
+                "-XX:MetaspaceSize=128m",
                 "-Xshare:auto",
                 "-Dlogback.configurationFile="
                         + Cluster.class.getResource("/multijvm-logback.xml").getPath());

@@ -605,14 +605,28 @@
                 <id>default</id>
                 <configuration>
                   <forkCount>2</forkCount>
-                  <excludedGroups>alone</excludedGroups>
+                  <excludedGroups>alone | shared</excludedGroups>
+                </configuration>
+              </execution>
+              <execution>
+                <!-- Each fork starts one cluster for all of these tests. Beside other tests, that cluster would waste CPU time. -->
+                <id>shared</id>
+                <goals><goal>integration-test</goal></goals>
+                <configuration>
+                  <forkCount>2</forkCount>
+                  <groups>shared &amp; !alone</groups>
                 </configuration>
               </execution>
               <execution>
                 <!-- Tests that assert short times, or take all CPU time. The goal 'verify' above reports their failures too. -->
                 <id>alone</id>
                 <goals><goal>integration-test</goal></goals>
-                <configuration><groups>alone</groups></configuration>
+                <configuration><groups>alone &amp; !shared</groups></configuration>
+              </execution>
+              <execution>
+                <id>alone-shared</id>
+                <goals><goal>integration-test</goal></goals>
+                <configuration><groups>alone &amp; shared</groups></configuration>
               </execution>
             </executions>
           </plugin>

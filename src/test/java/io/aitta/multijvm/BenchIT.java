@@ -9,12 +9,14 @@ import io.aitta.bench.BenchStore;
 import io.aitta.bench.Workload;
 import io.aitta.client.AittaClient;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The benchmark runs against a real cluster without errors or missing keys. Its speed is printed, not checked. */
 @Timeout(360)
+@Tag("shared")
 class BenchIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(600)
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("alone")
+@Tag("shared")
 class ExpiryIT {
     private static final int KEYS = Integer.getInteger("aitta.expiry.keys", 30_000);
     /** Minimum write rate. If writing is slower, the first keys expire while the last ones are still being written. */

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Measures how long partitions accept no writes when a node dies or is half broken, with default settings. */
 @Timeout(360)
 @Tag("alone")
+@Tag("shared")
 class FailoverIT {
     /** The limit that README.md and docs/CONSISTENCY.md state. Their table of measured gaps is this test's output. */
     private static final Duration LIMIT = Duration.ofSeconds(5);

@@ -9,12 +9,14 @@ import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Topology;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Node processes are paused without noticing it: SIGSTOP, then SIGCONT. */
 @Timeout(360)
+@Tag("shared")
 class PausedNodeIT {
     /** How often a node is paused. More: {@code -Daitta.pause.rounds=5}. */
     private static final int ROUNDS = Integer.getInteger("aitta.pause.rounds", 1);

@@ -10,12 +10,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Commands about clients, subscriptions and replicas cover all nodes, as if the cluster were one Redis server. */
 @Timeout(360)
+@Tag("shared")
 class RedisAllNodesIT {
     @RegisterExtension
     final Stage stage = new Stage();
@@ -116,6 +118,8 @@ class RedisAllNodesIT {
         for (var subscriber : subscribers) {
             assertThat(subscriber.reply()).isEqualTo(List.of("message", channel, "first"));
         }
+        // The setting belongs to the cluster, which other tests share.
+        assertThat(writer.call("CONFIG", "SET", "notify-keyspace-events", "")).isEqualTo("OK");
     }
 
     private void create(CreateTableRequest.Builder request) {

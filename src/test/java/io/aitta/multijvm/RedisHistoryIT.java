@@ -11,12 +11,14 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** {@link RedisWorkload} through three nodes, while the primary moves from node to node. */
 @Timeout(360)
+@Tag("shared")
 class RedisHistoryIT {
     private static final int CALLS_PER_PRIMARY = 400;
 

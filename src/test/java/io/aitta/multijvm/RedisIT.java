@@ -20,6 +20,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -127,6 +128,7 @@ class RedisIT {
     }
 
     @Test
+    @Tag("shared")
     void repliesToRedisClientsStillHoldAfterANodeIsKilled() throws IOException, InterruptedException {
         var cluster = stage.shared(Cluster.Plan.of(3));
         String table = stage.ownTable();

@@ -14,12 +14,19 @@ import java.util.Map;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * Running clusters that tests share, one test at a time, because starting a cluster takes longer than most tests. The usual cluster
- * of three nodes stops after the last test. Any other one stops with its test class, because even idle nodes use CPU
- * time.
+ * Running clusters that tests share, one test at a time, because starting a cluster takes longer than most tests. Tests
+ * with the tag {@code shared} use one cluster of three nodes until their JVM exits. Any other cluster stops with its test
+ * class, because even an idle node uses a tenth of a core. For the same reason, Maven runs the tests with that tag in
+ * JVMs of their own.
  */
 final class SharedClusters implements ExtensionContext.Store.CloseableResource {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
+
+    /**
+     * The clusters of the tests with the tag {@code shared}; null until the first of them. JUnit's root store cannot
+     * hold them, because Failsafe closes that store after every test class if it uses several forks.
+     */
+    private static SharedClusters ofJvm;
 
     private final Map<Cluster.Plan, Shared> clusters = new HashMap<>();
     private final String name;
@@ -35,17 +42,25 @@ final class SharedClusters implements ExtensionContext.Store.CloseableResource {
 
     /** The clusters among which a test finds the one with this plan. */
     static SharedClusters of(ExtensionContext test, Cluster.Plan plan) {
-        boolean isUsual = plan.equals(Cluster.Plan.of(3));
-        var owner = isUsual ? test.getRoot() : test;
+        if (test.getTags().contains("shared") && plan.equals(Cluster.Plan.of(3))) {
+            return ofJvm();
+        }
+        var owner = test;
         while (owner.getTestMethod().isPresent()) {
             owner = owner.getParent().orElseThrow();
         }
-        // Each JVM that runs tests has its own usual cluster, and the name is that of its logs.
-        String name = isUsual
-                ? "shared-" + ProcessHandle.current().pid()
-                : test.getRequiredTestClass().getSimpleName();
+        String name = test.getRequiredTestClass().getSimpleName();
         return owner.getStore(ExtensionContext.Namespace.create(SharedClusters.class))
                 .getOrComputeIfAbsent(name, SharedClusters::new, SharedClusters.class);
+    }
+
+    private static synchronized SharedClusters ofJvm() {
+        if (ofJvm == null) {
+            // The name is that of the logs, and several JVMs run tests at a time.
+            ofJvm = new SharedClusters("shared-" + ProcessHandle.current().pid());
+            Runtime.getRuntime().addShutdownHook(new Thread(ofJvm::close, "stop-shared-clusters"));
+        }
+        return ofJvm;
     }
 
     /** A running cluster. Restarts the nodes that earlier tests have killed, and removes their clients and tables. */

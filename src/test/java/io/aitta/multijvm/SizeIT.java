@@ -31,6 +31,7 @@ class SizeIT {
     final Stage stage = new Stage();
 
     @Test
+    @Tag("shared")
     void theSmallestAndLargestKeysAndValuesSurviveAKill() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var keys = cluster.client(TIMEOUT).table(stage.ownTable());

@@ -42,6 +42,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(600)
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("alone")
+@Tag("shared")
 class SlowClientsIT {
     private static final boolean FULL = Boolean.getBoolean("aitta.slow-clients.full");
     private static final int VALUES = 64;

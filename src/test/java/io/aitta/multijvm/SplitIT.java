@@ -11,12 +11,14 @@ import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.SplitTableRequest;
 import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A table grows from 1 to 64 partitions while {@link Load} uses and watches it. */
 @Timeout(600)
+@Tag("shared")
 class SplitIT {
     private static final String TABLE = "growing";
     private static final Duration LIMIT = Duration.ofSeconds(60);

@@ -3,16 +3,16 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.Prerequisites;
+import io.aitta.Programs;
 import io.aitta.api.redis.RespClient;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -139,10 +139,25 @@ class RedisIT {
         workers.add(new Worker("jedis-cluster", RedisClients.jedisCluster(cluster.nodes(), table)));
         workers.add(new Worker("lettuce", RedisClients.lettuce(survivor, table)));
         workers.add(new Worker("lettuce-cluster", RedisClients.lettuceCluster(cluster.nodes(), table)));
-        var program = installed();
-        if (program.isPresent()) {
-            workers.add(new Worker("ioredis", RedisClients.javascript(program.get(), survivor, table)));
-        }
+        killAndVerify(cluster, table, victim, survivor);
+    }
+
+    @Test
+    @Tag("packaging")
+    void repliesToIoredisStillHoldAfterANodeIsKilled() throws IOException, InterruptedException {
+        var program = installIoredis();
+        var cluster = stage.shared(Cluster.Plan.of(3));
+        String table = stage.ownTable();
+        var victim = masterOf(cluster, table);
+        var survivor = cluster.allBut(victim).get(0);
+        workers.add(new Worker("ioredis", RedisClients.javascript(program, survivor, table)));
+        // A second client competes for the lock.
+        workers.add(new Worker("jedis", RedisClients.jedis(survivor, table)));
+        killAndVerify(cluster, table, victim, survivor);
+    }
+
+    private void killAndVerify(Cluster cluster, String table, NodeProcess victim, NodeProcess survivor)
+            throws IOException, InterruptedException {
         awaitProgressOfAll();
 
         String sha;
@@ -187,22 +202,18 @@ class RedisIT {
         }
     }
 
-    /** Installs the client for Node.js with its packages. If that fails, prints the reason and returns empty. */
-    private Optional<Path> installed() throws IOException {
+    /** Installs the client for Node.js with its packages, and returns its program. */
+    private Path installIoredis() throws IOException {
+        Prerequisites.require(Programs.find("npm").isPresent(), "Node.js with npm");
         for (String file : List.of("package.json", "package-lock.json", ".npmrc", "client.js")) {
             Files.copy(Path.of("src", "test", "resources", "redis-client", file), dir.resolve(file));
         }
         try (var npm = Program.of(
                 dir, List.of("npm", "--prefix", dir.toString(), "ci", "--no-audit", "--no-fund"), Map.of())) {
             var result = npm.feed("").result();
-            if (result.status() == 0) {
-                return Optional.of(dir.resolve("client.js"));
-            }
-            stage.say("without ioredis: %s", result.err());
-        } catch (UncheckedIOException notInstalled) {
-            stage.say("without ioredis: %s", notInstalled.getCause().getMessage());
+            Prerequisites.require(result.status() == 0, "ioredis, which npm could not install: " + result.err());
         }
-        return Optional.empty();
+        return dir.resolve("client.js");
     }
 
     /** Returns when every client has completed many more rounds. */

@@ -26,9 +26,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks which packages may use which others. ARCHITECTURE.md has a diagram. */
+@Tag("slow")
 class LayersTest {
     private static final JavaClasses AITTA = new ClassFileImporter()
             // Generated code: three quarters of the time, and no rule is about it.

@@ -22,7 +22,7 @@ import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 
 /** Runs random command lines. Each must end with a result or an error message, and never with a stack trace. */
-@Tag("seeded")
+@Tag("slow")
 @Timeout(300)
 class AnythingTypedTest {
     private static final int LINES = Tier.seeds("aitta.cli.lines", 150, 1_500);

@@ -23,12 +23,14 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Compiles and runs the examples in the client's Javadoc. */
 @Timeout(120)
+@Tag("slow")
 class JavadocExamplesTest extends SingleNodeFixture {
     private static final Path SOURCES = Path.of("src", "main", "java", "io", "aitta", "client");
     private static final Pattern EXAMPLE = Pattern.compile("<pre>\\{@code\\R(.*?)\\R *\\* *\\}</pre>", Pattern.DOTALL);

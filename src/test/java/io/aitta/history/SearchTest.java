@@ -12,10 +12,12 @@ import net.jqwik.api.Combinators;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 import net.jqwik.api.Tuple;
 import net.jqwik.api.statistics.Statistics;
 
 /** The search comes to the same verdict as trying every possible order. */
+@Tag("slow")
 class SearchTest {
     @Property(tries = 10_000)
     void agreesWithABruteForceSearch(@ForAll("histories") List<Call> calls) {

@@ -12,9 +12,11 @@ import java.util.Collections;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What does not fit into a log entry waits for the next one; only what could never fit is rejected. */
+@Tag("slow")
 class EntryLimitsTest {
     private static final ByteString LARGE = ByteString.copyFrom(new byte[512 << 10]);
     private static final ByteString HASH = ByteString.copyFromUtf8("h");

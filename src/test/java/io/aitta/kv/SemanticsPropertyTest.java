@@ -44,6 +44,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 import net.jqwik.api.ShrinkingMode;
+import net.jqwik.api.Tag;
 import net.jqwik.api.Tuple;
 
 /**
@@ -52,6 +53,7 @@ import net.jqwik.api.Tuple;
  * not committed yet. The changes that a batch
  * reports must lead from the state before it to the state after it.
  */
+@Tag("slow")
 class SemanticsPropertyTest {
     /**
      * Only a few keys, so that operations often have the same one. Some keys lie between others, so ranges contain

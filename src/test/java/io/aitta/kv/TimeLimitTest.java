@@ -11,9 +11,11 @@ import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Operations that read few rows, but would compute for long. */
+@Tag("slow")
 class TimeLimitTest {
     private static final String TOO_SLOW = "the request exceeded the time limit of 5000 ms";
 

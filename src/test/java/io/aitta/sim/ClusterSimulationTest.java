@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * must be as the planner wants it. To run more simulations: {@code -Daitta.sim.clusters=1000}; to repeat one:
  * {@code -Daitta.sim.cluster=S}.
  */
-@Tag("seeded")
+@Tag("slow")
 class ClusterSimulationTest {
     private static final int PARTITIONS = 200;
     /** Enough to find most bugs, and faster. */
@@ -24,7 +24,6 @@ class ClusterSimulationTest {
     private static final long SEEDS_FOR_A_BUG = 60;
 
     @Test
-    @Tag("slow")
     void hundredsOfPartitionsConvergeToThePlan() {
         check(1, PARTITIONS);
     }
@@ -45,7 +44,6 @@ class ClusterSimulationTest {
     }
 
     @Test
-    @Tag("slow")
     void nodesThatLoseTheirDisksRejoinWithoutAForgottenVoteOrEntry() {
         int rejoined = 0;
         long count = Tier.seeds("aitta.sim.clusters", 10, 10);
@@ -61,7 +59,6 @@ class ClusterSimulationTest {
     }
 
     @Test
-    @Tag("slow")
     void votersMoveBetweenRegionsWithoutLosingAnEntry() {
         long swaps = 0;
         long count = Tier.seeds("aitta.sim.clusters", 8, 8);
@@ -80,7 +77,6 @@ class ClusterSimulationTest {
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-    @Tag("slow")
     void findsEveryPlantedBug(ClusterBug bug) {
         for (long seed = 1; seed <= SEEDS_FOR_A_BUG; seed++) {
             try {

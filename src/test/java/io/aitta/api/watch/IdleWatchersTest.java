@@ -19,11 +19,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests the cost of thousands of idle watches over a few connections. */
 @Timeout(300)
+@Tag("slow")
 class IdleWatchersTest {
     private static final int CONNECTIONS = 4;
     private static final int STREAMS = 3_000;

@@ -24,11 +24,13 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares sorted sets with a model, with nodes so tiny that trees get deep, and checks the invariants of the trees. */
+@Tag("slow")
 public class RankTreeTest {
     private static final int SEEDS = Integer.getInteger("aitta.ranks.seeds", 2);
     private static final Shape TINY = new Shape(4, 3, 16);

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * not, so the seeds that find those bugs do not depend on cold reads. Likewise, the nodes of every third world without a bug
  * are so far apart that their batches overlap.
  */
-@Tag("seeded")
+@Tag("slow")
 class ShellSimulationTest {
     private static final Logger LOG = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
 
@@ -62,14 +62,12 @@ class ShellSimulationTest {
 
     /** Otherwise a seed that has passed a hundred times could still fail, and its failure could not be repeated. */
     @Test
-    @Tag("slow")
     void repeatsTheSameRunForTheSameSeed() {
         assertThat(run(3, ShellBug.NONE, "first")).isEqualTo(run(3, ShellBug.NONE, "second"));
     }
 
     /** Pekko's default circuit breaker would open after five failed recoveries, and stay open for a minute. */
     @Test
-    @Tag("slow")
     void replicasCatchUpAfterManyOfThemFailedToOpenTheirBinlogs() {
         try (var world = new ShellWorld(3, ShellBug.NONE, directory, event -> {})) {
             world.time.after(SECONDS.toNanos(6), () -> {
@@ -85,7 +83,6 @@ class ShellSimulationTest {
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-    @Tag("slow")
     void findsEveryPlantedBug(ShellBug planted) {
         assumeTrue(planted.name().matches(System.getProperty("aitta.shell.bugs", ".*")));
 

@@ -10,12 +10,14 @@ import io.aitta.common.PartitionId;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * The store has no write-ahead log, so a power cut loses unflushed data. The rest of each replica must be consistent.
  */
+@Tag("slow")
 class PowerCutTest {
     @TempDir
     Path directory;

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.rocksdb.PerfLevel;
@@ -30,6 +31,7 @@ import org.rocksdb.RocksDBException;
  * Checks the cost of reads by RocksDB's own counters. An operation on a hash costs the same, however many hashes beside
  * it were removed and not yet compacted.
  */
+@Tag("slow")
 class ReadCostTest {
     @TempDir
     Path directory;

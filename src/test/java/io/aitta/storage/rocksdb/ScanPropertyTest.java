@@ -24,11 +24,13 @@ import net.jqwik.api.Combinators;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.lifecycle.AfterContainer;
 import net.jqwik.api.lifecycle.BeforeContainer;
 
 /** A scan returns what a sorted map would, whatever is stored and however it is requested. */
+@Tag("slow")
 class ScanPropertyTest {
     private static final long NOW = 1000;
 

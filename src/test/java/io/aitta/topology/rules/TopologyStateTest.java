@@ -226,6 +226,7 @@ class TopologyStateTest {
     }
 
     @Test
+    @Tag("slow")
     void allTablesTogetherHaveALimit() {
         for (int table = 0; table < 127; table++) {
             accept(create("t" + table, 256, 1));

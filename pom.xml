@@ -31,6 +31,9 @@
     <aitta.slow>false</aitta.slow>
     <aitta.tests>!(slow | packaging)</aitta.tests>
     <aitta.its>fast</aitta.its>
+    <!-- The profile 'nightly' raises the numbers of seeds, and replaces this tag by one that no test has. -->
+    <aitta.nightly>false</aitta.nightly>
+    <aitta.excluded>nightly</aitta.excluded>
     <!-- Only the profiles 'dist' and 'packaging' build the distribution. -->
     <aitta.dist.phase>none</aitta.dist.phase>
 
@@ -388,10 +391,12 @@
           <argLine>${aitta.test.jvm}</argLine>
           <includes><include>**/*Test.java</include></includes>
           <groups>${aitta.tests}</groups>
+          <excludedGroups>${aitta.excluded}</excludedGroups>
           <!-- Many of them wait more than they compute. -->
           <forkCount>3</forkCount>
           <systemPropertyVariables>
             <aitta.slow>${aitta.slow}</aitta.slow>
+            <aitta.nightly>${aitta.nightly}</aitta.nightly>
             <jqwik.database>${project.build.directory}/jqwik-${surefire.forkNumber}.database</jqwik.database>
           </systemPropertyVariables>
         </configuration>
@@ -526,9 +531,12 @@
           <argLine>${aitta.test.jvm}</argLine>
           <includes><include>**/*IT.java</include></includes>
           <groups>${aitta.its}</groups>
+          <excludedGroups>${aitta.excluded}</excludedGroups>
           <classesDirectory>${project.build.outputDirectory}</classesDirectory>
           <systemPropertyVariables>
             <aitta.multijvm.packaged>true</aitta.multijvm.packaged>
+            <aitta.slow>${aitta.slow}</aitta.slow>
+            <aitta.nightly>${aitta.nightly}</aitta.nightly>
           </systemPropertyVariables>
         </configuration>
         <executions>
@@ -587,7 +595,7 @@
       </build>
     </profile>
     <profile>
-      <!-- mvn verify -Pslow: faults, all seeds, planted bugs, PostgreSQL. -->
+      <!-- mvn verify -Pslow: faults, more seeds, planted bugs, PostgreSQL. -->
       <id>slow</id>
       <properties>
         <aitta.slow>true</aitta.slow>
@@ -605,7 +613,7 @@
                 <id>default</id>
                 <configuration>
                   <forkCount>2</forkCount>
-                  <excludedGroups>alone | shared</excludedGroups>
+                  <excludedGroups>alone | shared | ${aitta.excluded}</excludedGroups>
                 </configuration>
               </execution>
               <execution>
@@ -632,6 +640,14 @@
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <profile>
+      <!-- mvn verify -Pslow,nightly: the slow tier with all seeds, and with second variants of its scenarios. -->
+      <id>nightly</id>
+      <properties>
+        <aitta.nightly>true</aitta.nightly>
+        <aitta.excluded>unused</aitta.excluded>
+      </properties>
     </profile>
     <profile>
       <!-- mvn verify -Ppackaging: the distribution, the launcher, the Maven artifacts, Kubernetes, the browser, other languages. -->

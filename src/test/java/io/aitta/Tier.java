@@ -1,8 +1,8 @@
 package io.aitta;
 
 /**
- * The two tiers of tests; CONTRIBUTING.md says which test belongs where. Tests with the tag {@code seeded} run in both, with
- * more seeds in the slow one.
+ * The tiers of tests; CONTRIBUTING.md says which test belongs where. Tests with the tag {@code seeded} run in the fast
+ * tier, and with more seeds in the slow one. The nightly run is the slow tier with the most seeds.
  */
 public final class Tier {
     private Tier() {}
@@ -18,5 +18,10 @@ public final class Tier {
     /** How many seeds a randomized test runs: the value of a system property, or else the number for the running tier. */
     public static int seeds(String property, int fast, int slow) {
         return Integer.getInteger(property, Boolean.getBoolean("aitta.slow") ? slow : fast);
+    }
+
+    /** As {@link #seeds(String, int, int)}, with a larger number for the nightly run. */
+    public static int seeds(String property, int fast, int slow, int nightly) {
+        return seeds(property, fast, Boolean.getBoolean("aitta.nightly") ? nightly : slow);
     }
 }

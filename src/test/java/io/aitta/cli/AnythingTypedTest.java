@@ -25,7 +25,7 @@ import picocli.CommandLine.Model.CommandSpec;
 @Tag("slow")
 @Timeout(300)
 class AnythingTypedTest {
-    private static final int LINES = Tier.seeds("aitta.cli.lines", 150, 1_500);
+    private static final int LINES = Tier.seeds("aitta.cli.lines", 150, 400, 1_500);
 
     /** Commands that are not tested, because they start processes or run until they are stopped. */
     private static final Set<String> LEFT_OUT =

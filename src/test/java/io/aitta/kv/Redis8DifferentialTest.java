@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
 import java.io.IOException;
@@ -21,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 class Redis8DifferentialTest {
-    private static final int SEEDS = Integer.getInteger("aitta.redis.seeds", 12);
+    private static final int SEEDS = Tier.seeds("aitta.redis.seeds", 6, 6, 12);
     private static final int COMMANDS = 400;
     private static final Pattern CHOICE = Pattern.compile("<([^<>]*)>|#");
 

@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
 import io.aitta.common.Release;
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 class RedisDifferentialTest {
-    private static final int SEEDS = Integer.getInteger("aitta.redis.seeds", 12);
+    private static final int SEEDS = Tier.seeds("aitta.redis.seeds", 6, 6, 12);
     private static final int COMMANDS = 600;
     private static final Pattern CHOICE = Pattern.compile("<([^<>]*)>");
     private static final Pattern VARIABLE = Pattern.compile("\\$([a-zA-Z])");

@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.Tier;
 import io.aitta.client.DeleteOutcome;
 import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -34,7 +35,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(3600)
 class MigrationFaultsIT {
     /** All combinations: {@code mvn verify -Pslow -Dit.test=MigrationFaultsIT -Daitta.faults.rounds=15}. */
-    private static final int ROUNDS = Integer.getInteger("aitta.faults.rounds", 1);
+    private static final int ROUNDS = Tier.seeds("aitta.faults.rounds", 1, 1, 5);
 
     private static final Duration DEADLINE = Duration.ofSeconds(20);
     private static final Duration SOON = Duration.ofSeconds(60);

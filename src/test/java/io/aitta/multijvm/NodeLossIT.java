@@ -16,6 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** The orchestrator's node is killed. {@link PrimaryCrashIT} kills a primary, and {@link StormIT} any node or all. */
 @Timeout(360)
 @Tag("shared")
+@Tag("nightly")
 class NodeLossIT {
     @RegisterExtension
     final Stage stage = new Stage();

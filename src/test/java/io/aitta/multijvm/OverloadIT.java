@@ -13,8 +13,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Overload makes a cluster slow, never unstable. */
 @Timeout(600)
 @Tag("alone")
+@Tag("nightly")
 class OverloadIT {
-    /** The full trial: {@code mvn verify -Pslow -Dit.test=OverloadIT -Daitta.overload.seconds=300}. */
+    /** The full trial: {@code mvn verify -Pslow,nightly -Dit.test=OverloadIT -Daitta.overload.seconds=300}. */
     private static final Duration LENGTH = Duration.ofSeconds(Integer.getInteger("aitta.overload.seconds", 30));
 
     private static final int HOGS = 4 * Runtime.getRuntime().availableProcessors();

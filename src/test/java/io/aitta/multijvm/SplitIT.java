@@ -61,6 +61,7 @@ class SplitIT {
     }
 
     @Test
+    @Tag("nightly")
     void noWriteIsLostOrAppliedTwiceWhileNodesAreKilled() {
         try (var load = Load.on(cluster, TABLE, stage.random())) {
             killWhileSplitting(cluster.withMostPrimaries(), 8, load);

@@ -12,6 +12,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -92,6 +93,7 @@ class SplitNetworkIT {
     }
 
     @Test
+    @Tag("nightly")
     void brokenConnectionsLoseNoAcknowledgedWrite() {
         var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
         var table = stage.ownTable();

@@ -32,7 +32,7 @@ class ClusterSimulationTest {
     void theClusterConvergesToThePlanWithoutLosingData() {
         Long single = Long.getLong("aitta.sim.cluster");
         long first = single != null ? single : Tier.firstSeed();
-        long count = single != null ? 1 : Tier.seeds("aitta.sim.clusters", 2, 15);
+        long count = single != null ? 1 : Tier.seeds("aitta.sim.clusters", 2, 5, 15);
         long moves = 0;
         long splits = 0;
         for (long seed = first; seed < first + count; seed++) {
@@ -100,7 +100,7 @@ class ClusterSimulationTest {
             } catch (AssertionError | RuntimeException again) {
                 throw new AssertionError(
                         "seed " + seed + ": " + again + "\nRepeat it with\n"
-                                + "  mvn test -Dtest=ClusterSimulationTest -Daitta.sim.cluster=" + seed
+                                + "  mvn test -Pslow -Dtest=ClusterSimulationTest -Daitta.sim.cluster=" + seed
                                 + "\n" + trace,
                         again);
             }

@@ -16,7 +16,7 @@ class SimulationTest {
     void allInvariantsHoldForEverySeed() {
         var single = Long.getLong("aitta.sim.seed");
         long first = single != null ? single : Tier.firstSeed();
-        long count = single != null ? 1 : Tier.seeds("aitta.sim.seeds", 100, 1000);
+        long count = single != null ? 1 : Tier.seeds("aitta.sim.seeds", 100, 300, 1000);
         long unjudged = 0;
         for (long seed = first; seed < first + count; seed++) {
             if (!Seeds.check(seed)) {

@@ -54,7 +54,7 @@ class ShellSimulationTest {
     void allInvariantsHoldForEverySeed() {
         var single = Long.getLong("aitta.shell.seed");
         long first = single != null ? single : Tier.firstSeed();
-        long count = single != null ? 1 : Tier.seeds("aitta.shell.seeds", 1, 5);
+        long count = single != null ? 1 : Tier.seeds("aitta.shell.seeds", 1, 3, 5);
         for (long seed = first; seed < first + count; seed++) {
             run(seed, ShellBug.NONE, "world");
         }
@@ -82,8 +82,21 @@ class ShellSimulationTest {
 
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */
     @ParameterizedTest
-    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-    void findsEveryPlantedBug(ShellBug planted) {
+    @EnumSource(names = {"DISKS_LIE", "GAP_AT_START_OF_HISTORY", "SPLIT_RESETS_REVISION"})
+    void findsAPlantedBugInDurabilityRetentionAndSplits(ShellBug planted) {
+        assertFound(planted);
+    }
+
+    @ParameterizedTest
+    @EnumSource(
+            mode = EnumSource.Mode.EXCLUDE,
+            names = {"NONE", "DISKS_LIE", "GAP_AT_START_OF_HISTORY", "SPLIT_RESETS_REVISION"})
+    @Tag("nightly")
+    void findsEveryOtherPlantedBug(ShellBug planted) {
+        assertFound(planted);
+    }
+
+    private void assertFound(ShellBug planted) {
         assumeTrue(planted.name().matches(System.getProperty("aitta.shell.bugs", ".*")));
 
         for (long seed = 1; seed <= MAX_TO_FIND; seed++) {
@@ -109,7 +122,7 @@ class ShellSimulationTest {
         } catch (AssertionError | RuntimeException broken) {
             throw new AssertionError(
                     "seed " + seed + ": " + broken + "\n" + String.join("\n", trace)
-                            + "\nRepeat it with\n  mvn test -Dtest=ShellSimulationTest -Daitta.shell.seed="
+                            + "\nRepeat it with\n  mvn test -Pslow -Dtest=ShellSimulationTest -Daitta.shell.seed="
                             + seed,
                     broken);
         } finally {

@@ -20,7 +20,7 @@ class LaneSimulationTest {
     void allInvariantsHoldForEverySeed() {
         var single = Long.getLong("aitta.lanes.seed");
         long first = single != null ? single : Tier.firstSeed();
-        long count = single != null ? 1 : Tier.seeds("aitta.lanes.seeds", 10, 80);
+        long count = single != null ? 1 : Tier.seeds("aitta.lanes.seeds", 10, 40, 80);
         var jobs = new LaneJobs.Counts(0, 0, 0, 0);
         for (long seed = first; seed < first + count; seed++) {
             try {

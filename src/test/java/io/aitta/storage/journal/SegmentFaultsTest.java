@@ -53,7 +53,7 @@ class SegmentFaultsTest {
     @Test
     @Tag("slow")
     void theLogAgreesWithItsModelForManySeeds() throws IOException {
-        for (int i = 0; i < Integer.getInteger("aitta.journal.seeds", 20); i++) {
+        for (int i = 0; i < Tier.seeds("aitta.journal.seeds", 6, 6, 20); i++) {
             new Run(Tier.firstSeed() + i).run(60);
         }
     }

@@ -97,7 +97,7 @@ class RowCacheTest {
     @Test
     @Tag("seeded")
     void readersAndRocksDbAgreeWithAModel() {
-        for (int i = 0; i < Tier.seeds("aitta.cache.seeds", 1, 5); i++) {
+        for (int i = 0; i < Tier.seeds("aitta.cache.seeds", 1, 3, 5); i++) {
             run(Tier.firstSeed() + i, CacheWorld.Bug.NONE);
         }
     }

@@ -184,7 +184,7 @@ class SeedElectionTest {
     @Tag("seeded")
     void oneClusterFormsForAnyStartOrderAndDelays() {
         int firstSeed = Tier.firstSeed() - 1;
-        for (int seed = firstSeed; seed < firstSeed + Tier.seeds("aitta.bootstrap.seeds", 200, 2_000); seed++) {
+        for (int seed = firstSeed; seed < firstSeed + Tier.seeds("aitta.bootstrap.seeds", 200, 600, 2_000); seed++) {
             var random = new Random(seed);
             var world = new World(random);
             int nodes = 2 + random.nextInt(5);

@@ -118,8 +118,6 @@ class RedisAllNodesIT {
         for (var subscriber : subscribers) {
             assertThat(subscriber.reply()).isEqualTo(List.of("message", channel, "first"));
         }
-        // The setting belongs to the cluster, which other tests share.
-        assertThat(writer.call("CONFIG", "SET", "notify-keyspace-events", "")).isEqualTo("OK");
     }
 
     private void create(CreateTableRequest.Builder request) {

@@ -15,12 +15,14 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Subscribers and blocked clients on different nodes. */
 @Timeout(360)
+@Tag("shared")
 class RedisWaitingIT {
     private static final String TABLE = "waiting";
     /** Its slot is in the upper half, which a split gives to the new partition. */

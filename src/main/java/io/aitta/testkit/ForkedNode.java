@@ -151,13 +151,18 @@ public class ForkedNode {
         words.addAll(jvmOptions);
         words.addAll(List.of("io.aitta.cli.Aitta", "serve"));
         words.addAll(List.of("--node-id", id, "--data-dir", dataDir.toString(), "--host", host));
-        words.addAll(ports.asOptions());
+        words.addAll(portOptions());
         words.addAll(List.of("--seeds", String.join(",", seeds)));
         settings.forEach(setting -> words.addAll(List.of("-D", setting)));
         words.addAll(
                 List.of("--stop-with", Long.toString(ProcessHandle.current().pid())));
         command = words;
         start();
+    }
+
+    /** The options of {@code aitta serve} that set the node's ports, each as {@code --name-port=NUMBER}. */
+    protected List<String> portOptions() {
+        return ports.asOptions();
     }
 
     /**

@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.cli.Shell;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.AdminGrpc.AdminBlockingStub;
@@ -27,6 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 
 /** Sends administrative requests to a {@link Cluster}, through any node that is ready. */
@@ -143,6 +145,16 @@ final class AdminCommands {
     void awaitSettled() {
         Await.until(() -> "nothing is left to be moved: " + unsettled(), SETTLING, () -> unsettled()
                 .isEmpty());
+    }
+
+    /** Repeats {@code aitta check --deep} until it has compared all replicas and found them equal. */
+    static void awaitEqualReplicas(Shell shell, Duration limit) {
+        var output = new AtomicReference<String>();
+        Await.until(() -> "all replicas are compared and equal: " + output, limit, () -> {
+            var compared = shell.run("--timeout", "30s", "check", "--deep");
+            output.set(compared.out() + compared.err());
+            return output.get().contains(" equal, 0 different, 0 not compared");
+        });
     }
 
     private List<String> unsettled() {

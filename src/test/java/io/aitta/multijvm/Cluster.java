@@ -11,7 +11,9 @@ import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Topology;
+import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -33,6 +35,9 @@ import java.util.stream.Stream;
  */
 final class Cluster implements AutoCloseable {
     static final Duration READY_LIMIT = Duration.ofSeconds(120);
+
+    private static final Metadata.Key<String> AUTHORIZATION =
+            Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
 
     /**
      * @param nodes number of nodes; they are named n1, n2, ...
@@ -85,6 +90,9 @@ final class Cluster implements AutoCloseable {
     /** See {@link #allowDelay}. */
     private Duration allowedDelay = Duration.ZERO;
 
+    /** See {@link #authenticateWith}. */
+    private Optional<String> token = Optional.empty();
+
     /** Starts nothing yet. */
     Cluster(Plan plan, Path dataDir, Path logDir) {
         this.plan = plan;
@@ -101,6 +109,15 @@ final class Cluster implements AutoCloseable {
     /** Extends the time limits for nodes to start, to stop and to agree, for a run that does not test their speed. */
     void allowDelay(Duration delay) {
         allowedDelay = delay;
+    }
+
+    /** Sets the token that topology requests and new clients send, for a plan with a token file. */
+    void authenticateWith(String token) {
+        this.token = Optional.of(token);
+    }
+
+    Optional<String> token() {
+        return token;
     }
 
     /** Adds a node that is not started yet. */
@@ -174,8 +191,11 @@ final class Cluster implements AutoCloseable {
         if (!node.isAlive()) {
             return Optional.empty();
         }
+        var headers = new Metadata();
+        token.ifPresent(secret -> headers.put(AUTHORIZATION, "Bearer " + secret));
         try {
             return Optional.of(AdminGrpc.newBlockingStub(node.channel())
+                    .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
                     .withDeadlineAfter(1, TimeUnit.SECONDS)
                     .getTopology(GetTopologyRequest.getDefaultInstance()));
         } catch (StatusRuntimeException e) {
@@ -234,10 +254,11 @@ final class Cluster implements AutoCloseable {
     }
 
     AittaClient client(Duration deadline, List<NodeProcess> known) {
-        var client = AittaClient.builder()
+        var builder = AittaClient.builder()
                 .endpoints(known.stream().map(NodeProcess::endpoint).toList())
-                .deadline(deadline)
-                .build();
+                .deadline(deadline);
+        token.ifPresent(builder::token);
+        var client = builder.build();
         clients.add(client);
         return client;
     }

@@ -14,6 +14,7 @@ import io.aitta.history.Linearizability;
 import io.aitta.testkit.AittaExtension;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -53,6 +54,9 @@ public final class Load implements AutoCloseable {
     /** Deadline of the reads that check the data at the end. */
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(10);
 
+    /** The timeout of the Redis clients, unless the deadline of the other clients is longer. */
+    private static final Duration MIN_REDIS_TIMEOUT = Duration.ofSeconds(2);
+
     private static final Duration PROGRESS_LIMIT = Duration.ofSeconds(30);
     private static final int PROGRESS_OPERATIONS = 30;
     private static final int READ_AT_ONCE = 500;
@@ -91,6 +95,7 @@ public final class Load implements AutoCloseable {
     private final Queue<Throwable> broken = new ConcurrentLinkedQueue<>();
     private final Tally tally = new Tally(told, failures::add);
     private final List<Pair> pairs = new ArrayList<>();
+    private final List<RedisMixClient> redisMixClients = new ArrayList<>();
     private final List<Worker> workers = new ArrayList<>();
     // Not changed after the workers have started.
     private long pauseNanos = PAUSE_NANOS;
@@ -156,10 +161,14 @@ public final class Load implements AutoCloseable {
     }
 
     private void addRedisClients(Cluster cluster, Random random, int count) {
+        Duration timeout = Collections.max(List.of(deadline, MIN_REDIS_TIMEOUT));
+        var config = RedisClients.jedisConfig(table, timeout, cluster.token());
         for (int i = 0; i < count; i++) {
             String name = "redis-" + i;
             var own = new Random(random.nextLong());
-            add(name, new RedisMixClient(name, cluster.nodes(), table, own, history, failures::add));
+            var client = new RedisMixClient(name, cluster.nodes(), config, own, history, failures::add);
+            redisMixClients.add(client);
+            add(name, client);
         }
     }
 
@@ -272,6 +281,23 @@ public final class Load implements AutoCloseable {
         });
     }
 
+    /**
+     * Spreads the Redis clients over these nodes, as a load balancer does. When this returns, no Redis client has a
+     * command in flight at any other node.
+     */
+    void routeRedisClientsTo(List<NodeProcess> nodes) {
+        for (int i = 0; i < redisMixClients.size(); i++) {
+            redisMixClients.get(i).moveTo(nodes.get(i % nodes.size()));
+        }
+        // The first of the two operations may have begun at the previous node.
+        awaitProgress(2);
+    }
+
+    /** The number of operations that have succeeded so far. */
+    long served() {
+        return workers.stream().mapToLong(worker -> worker.done.get()).sum();
+    }
+
     /** The errors of all operations that have failed so far. */
     List<String> failures() {
         return List.copyOf(failures);
@@ -347,13 +373,11 @@ public final class Load implements AutoCloseable {
     }
 
     public String summary() {
-        long operations =
-                workers.stream().mapToLong(worker -> worker.done.get()).sum();
         long slowest = workers.stream()
                 .mapToLong(worker -> worker.slowestNanos.get())
                 .max()
                 .orElseThrow();
-        return operations + " operations served, " + failures.size() + " not, "
+        return served() + " operations served, " + failures.size() + " not, "
                 + history.calls().size()
                 + " calls in the history, " + acknowledgedOnce.size() + " keys written once; " + tally + "; " + follower
                 + "; the slowest took " + TimeUnit.NANOSECONDS.toMillis(slowest) + " ms";

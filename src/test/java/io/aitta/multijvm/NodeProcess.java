@@ -24,6 +24,7 @@ final class NodeProcess extends ForkedNode {
     final String address;
     private final String bindAddress;
     private Optional<Path> patch = Optional.empty();
+    private Optional<Path> previousJar = Optional.empty();
 
     /**
      * @param address the address that clients and other nodes use
@@ -41,8 +42,9 @@ final class NodeProcess extends ForkedNode {
         var options = new ArrayList<>(jvmOptions);
         options.add("-Dpekko.remote.artery.bind.hostname=" + bindAddress);
         options.add("-Dpekko.remote.artery.advanced.tcp.outbound-client-hostname=" + address);
-        options.addAll(List.of("-cp", patch.map(classes -> classes + ":").orElse("") + NodeClasses.classPath()));
-        if (patch.isPresent()) {
+        String classPath = previousJar.map(Path::toString).orElseGet(NodeClasses::classPath);
+        options.addAll(List.of("-cp", patch.map(classes -> classes + ":").orElse("") + classPath));
+        if (patch.isPresent() || previousJar.isPresent()) {
             // The CDS archive is of another class path. With it, the JVM would not even use the archive of the JDK.
             options.removeAll(NodeClasses.options());
         }
@@ -57,6 +59,19 @@ final class NodeProcess extends ForkedNode {
     /** @param classes replace those of this build from the next start on: see {@link NextRelease} */
     void patchWith(Optional<Path> classes) {
         patch = classes;
+    }
+
+    /** @param jar the jar of an earlier release, which the node runs from its next start on; empty for this build */
+    void runPreviousRelease(Optional<Path> jar) {
+        previousJar = jar;
+    }
+
+    /** Release 0.1.0 rejects the option for the Sentinel port. */
+    @Override
+    protected List<String> portOptions() {
+        return super.portOptions().stream()
+                .filter(option -> previousJar.isEmpty() || !option.startsWith("--sentinel-port="))
+                .toList();
     }
 
     // Overridden only to be visible in this package.

@@ -49,7 +49,14 @@ final class Program implements AutoCloseable {
 
     /** The command that runs {@code aitta} from the class path, without its arguments. */
     static List<String> command() {
-        var command = new ArrayList<>(List.of(
+        var command = command(NodeClasses.classPath());
+        command.addAll(1, NodeClasses.options());
+        return command;
+    }
+
+    /** The command that runs the {@code aitta} of any build. The caller may add the arguments to the list. */
+    static List<String> command(String classPath) {
+        return new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx256m",
                 "-XX:+UseSerialGC",
@@ -57,10 +64,8 @@ final class Program implements AutoCloseable {
                 "-Xshare:auto",
                 "-Djava.util.concurrent.ForkJoinPool.common.parallelism=4",
                 "-cp",
-                NodeClasses.classPath(),
+                classPath,
                 Aitta.class.getName()));
-        command.addAll(1, NodeClasses.options());
-        return command;
     }
 
     /** Starts {@code aitta} with these arguments. */

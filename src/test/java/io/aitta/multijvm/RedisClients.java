@@ -19,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import redis.clients.jedis.DefaultJedisClientConfig;
@@ -95,14 +96,17 @@ final class RedisClients {
     }
 
     private static JedisClientConfig jedisConfig(String table) {
-        return jedisConfig(table, TIMEOUT);
+        return jedisConfig(table, TIMEOUT, Optional.empty());
     }
 
-    /** @param timeout of each command and of connecting */
-    static JedisClientConfig jedisConfig(String table, Duration timeout) {
+    /**
+     * @param timeout of each command and of connecting
+     * @param token empty for a cluster without authentication
+     */
+    static JedisClientConfig jedisConfig(String table, Duration timeout, Optional<String> token) {
         return DefaultJedisClientConfig.builder()
                 .user(user(table))
-                .password(PASSWORD)
+                .password(token.orElse(PASSWORD))
                 .timeoutMillis((int) timeout.toMillis())
                 .build();
     }

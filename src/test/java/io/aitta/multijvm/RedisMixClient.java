@@ -10,10 +10,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.JedisClientConfig;
 import redis.clients.jedis.Protocol;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
@@ -26,17 +28,18 @@ import redis.clients.jedis.params.SetParams;
 final class RedisMixClient implements Load.Client {
     private static final int GROUPS = 4;
     private static final int LONGEST_TIME_TO_LIVE_MILLIS = 1_500;
-    private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final String OUTCOME_UNKNOWN = "UNKNOWN ";
 
     private final String name;
     private final List<NodeProcess> nodes;
-    private final String table;
+    private final JedisClientConfig config;
     private final Random random;
     private final History history;
     private final Consumer<String> failures;
     /** The last value that this client read of each key. */
     private final Map<String, String> seen = new HashMap<>();
+    /** The node that {@link #moveTo} has named, until the next step connects to it. Null at other times. */
+    private final AtomicReference<NodeProcess> requestedNode = new AtomicReference<>();
 
     private int node;
     /** Null while there is no connection. */
@@ -47,16 +50,21 @@ final class RedisMixClient implements Load.Client {
     RedisMixClient(
             String name,
             List<NodeProcess> nodes,
-            String table,
+            JedisClientConfig config,
             Random random,
             History history,
             Consumer<String> failures) {
         this.name = name;
         this.nodes = nodes;
-        this.table = table;
+        this.config = config;
         this.random = random;
         this.history = history;
         this.failures = failures;
+    }
+
+    /** Makes the client reconnect to this node before its next operation. Any thread may call this. */
+    void moveTo(NodeProcess target) {
+        requestedNode.set(target);
     }
 
     @Override
@@ -85,12 +93,15 @@ final class RedisMixClient implements Load.Client {
     }
 
     private boolean isConnected() {
+        var requested = requestedNode.getAndSet(null);
+        if (requested != null) {
+            close();
+        }
         if (redis == null) {
-            node = (node + 1) % nodes.size();
+            node = requested != null ? nodes.indexOf(requested) : (node + 1) % nodes.size();
             var next = nodes.get(node);
             try {
-                redis = new Jedis(
-                        new HostAndPort(next.address, next.ports().redis()), RedisClients.jedisConfig(table, TIMEOUT));
+                redis = new Jedis(new HostAndPort(next.address, next.ports().redis()), config);
             } catch (JedisConnectionException | JedisDataException notThere) {
                 return false;
             }

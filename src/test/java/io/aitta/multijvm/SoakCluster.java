@@ -227,12 +227,7 @@ final class SoakCluster implements AutoCloseable {
     }
 
     private void compareReplicas() {
-        var output = new AtomicReference<String>();
-        Await.until(() -> "all replicas are compared and equal: " + output, TIMEOUT, () -> {
-            var compared = new Shell(survivor.endpoint().toString()).run("--timeout", "30s", "check", "--deep");
-            output.set(compared.out() + compared.err());
-            return output.get().contains(" equal, 0 different, 0 not compared");
-        });
+        AdminCommands.awaitEqualReplicas(new Shell(survivor.endpoint().toString()), TIMEOUT);
     }
 
     /** The CPU time of this process and of all that it has started, whether they still run or not. */

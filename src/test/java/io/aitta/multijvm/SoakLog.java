@@ -5,7 +5,10 @@ import java.time.LocalTime;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Prints the progress of a {@link Soak}, and collects its failures, so that one of them does not end a long run. Thread-safe. */
+/**
+ * Prints the progress of a {@link Soak} or an {@link UpgradeTrial}, and collects the failures, so that one of them does
+ * not end a long run. Thread-safe.
+ */
 final class SoakLog {
     private static final int SUMMARY_CHARACTERS = 300;
 

@@ -1,0 +1,342 @@
+package io.aitta.multijvm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.Await;
+import io.aitta.cli.Shell;
+import io.aitta.cli.text.TextTable;
+import io.aitta.common.Release;
+import io.aitta.config.Directories;
+import io.aitta.multijvm.UpgradeData.Tenant;
+import io.aitta.security.Tokens;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
+
+/**
+ * The program behind {@code deploy/upgrade-trial}, whose help describes the steps. Unlike {@link RollingUpgradeIT}, it
+ * runs the real previous release, with that release's own libraries and command line.
+ *
+ * <p>A failed request fails its step, but the trial continues. After any other failure, the later steps are skipped.
+ */
+public final class UpgradeTrial {
+    private static final int NODES = 3;
+    private static final String LOAD_TABLE = "load";
+    private static final int PRINTED_FAILURES = 5;
+
+    /** The limit of waits. It is long, because a busy machine is not a finding. */
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
+
+    /**
+     * A release that nodes and commands can run.
+     *
+     * @param jar empty for this build
+     */
+    private record Build(String name, Optional<Path> jar) {}
+
+    /** A line of the final table. The numbers of requests are those of the {@link Load} during the step. */
+    private record Row(String step, long seconds, long served, int failed, long slowestMillis, String result) {}
+
+    private final Build current = new Build(Release.CURRENT.name(), Optional.empty());
+    private final Build previous;
+    private final int rate;
+    private final Path directory;
+    private final String backup;
+    private final String adminToken = Tokens.create();
+    private final Path adminTokenFile;
+    private final SoakLog log = new SoakLog();
+    private final UpgradeData data = new UpgradeData(LOAD_TABLE);
+    private final List<Tenant> tenants = new ArrayList<>();
+    private final List<Row> rows = new ArrayList<>();
+
+    private List<Tenant> tenantsInBackup = List.of();
+    private Cluster cluster;
+    /** The cluster version that all nodes must report. */
+    private int clusterVersion;
+    /** Null until the first step has started the clients. */
+    private Load load;
+
+    private boolean isAborted;
+
+    private UpgradeTrial(Path previousJar, int rate, Path directory) throws IOException {
+        String name = previousJar.getFileName().toString().replaceAll("^aitta-|\\.jar$", "");
+        this.previous = new Build(name, Optional.of(previousJar));
+        this.rate = rate;
+        this.directory = directory;
+        backup = directory.resolve("backup").toString();
+        adminTokenFile = Files.writeString(directory.resolve("admin.token"), adminToken);
+        Files.writeString(directory.resolve("tokens"), "root " + Tokens.hashed(adminToken) + " admin\n");
+    }
+
+    /** @param arguments the jar of the previous release, and the most requests per second */
+    public static void main(String[] arguments) {
+        boolean hasPassed = false;
+        try {
+            Path directory = Files.createTempDirectory("aitta-upgrade-trial-").toAbsolutePath();
+            Path previousJar = Path.of(arguments[0]).toAbsolutePath();
+            hasPassed = new UpgradeTrial(previousJar, Integer.parseInt(arguments[1]), directory).run();
+        } catch (IOException | RuntimeException | AssertionError failure) {
+            failure.printStackTrace();
+        }
+        System.exit(hasPassed ? 0 : 1);
+    }
+
+    private boolean run() throws IOException {
+        log.say("from %s to %s; the nodes' data and logs are in %s", previous.name(), current.name(), directory);
+        try (var upgraded = newCluster("upgraded")) {
+            cluster = upgraded;
+            step("fill " + previous.name() + " and back up", this::fillAndBackUp);
+            step("upgrade to " + current.name(), () -> rollTo(current, "upgraded"));
+            step("downgrade to " + previous.name(), () -> rollTo(previous, "downgraded"));
+            step("upgrade again", () -> rollTo(current, "upgraded-again"));
+            step("finalize", this::finalizeUpgrade);
+            step("restore into the upgraded cluster", this::restoreUnderOtherNames);
+            step("check the history", () -> load.verify());
+            if (load != null) {
+                load.close();
+            }
+        }
+        try (var restored = newCluster("restored")) {
+            cluster = restored;
+            step("restore into a new cluster", this::restoreEverything);
+        }
+        System.out.println();
+        System.out.println(new TextTable<Row>()
+                .column("STEP", Row::step)
+                .column("SECONDS", Row::seconds)
+                .column("SERVED", Row::served)
+                .column("FAILED", Row::failed)
+                .column("SLOWEST MS", Row::slowestMillis)
+                .column("RESULT", Row::result)
+                .of(rows));
+        boolean hasPassed = log.conclude();
+        if (hasPassed) {
+            Directories.delete(directory);
+        } else {
+            log.say("the nodes' data and logs stay in %s", directory);
+        }
+        return hasPassed;
+    }
+
+    /** Runs a step, and adds its row to the table. */
+    private void step(String name, Runnable action) {
+        if (isAborted) {
+            rows.add(new Row(name, 0, 0, 0, 0, "skipped"));
+            return;
+        }
+        log.say("%s ...", name);
+        var begin = log.elapsed();
+        isAborted = !log.check(name, action);
+        long seconds = log.elapsed().minus(begin).toSeconds();
+
+        long served = 0;
+        long slowestMillis = 0;
+        List<String> failures = List.of();
+        if (load != null) {
+            served = load.served() - rows.stream().mapToLong(Row::served).sum();
+            slowestMillis = load.takeSlowest().toMillis();
+            int failedEarlier = rows.stream().mapToInt(Row::failed).sum();
+            failures = load.failures().stream().skip(failedEarlier).toList();
+        }
+        if (!failures.isEmpty()) {
+            var first = failures.stream().limit(PRINTED_FAILURES).toList();
+            log.fail(name + ": " + failures.size() + " requests failed, beginning with " + first);
+        }
+        String result = isAborted || !failures.isEmpty() ? "FAILED" : "ok";
+        rows.add(new Row(name, seconds, served, failures.size(), slowestMillis, result));
+    }
+
+    // ---- the steps ----------------------------------------------------------------------------------------------
+
+    private void fillAndBackUp() {
+        assertThat(previous.name()).as("the name of the previous release").isNotEqualTo(current.name());
+        cluster.nodes().forEach(node -> node.runPreviousRelease(previous.jar()));
+        cluster.start();
+        awaitHealthy();
+        clusterVersion = cluster.topology().getClusterVersion();
+        cluster.nodes().forEach(node -> awaitRelease(node, previous));
+
+        aitta(previous, "table", "create", LOAD_TABLE, "--partitions", "3", "--replicas", "3");
+        aitta(previous, "table", "create", "sharded", "--partitions", "3", "--replicas", "3");
+        aitta(previous, "table", "create", "ordered", "--single-partition", "--ordered-index", "--replicas", "3");
+        List.of("default", "sharded", "ordered").forEach(table -> addTenant(previous, table));
+
+        load = Load.paced(cluster, LOAD_TABLE, new Random(), NODES, List.of(), rate, TIMEOUT);
+        load.routeRedisClientsTo(cluster.nodes());
+        load.awaitProgress();
+        aitta(previous, "backup", "create", backup);
+        tenantsInBackup = List.copyOf(tenants);
+        verifyCluster(tenants);
+    }
+
+    /** Restarts one node after the other with a build. That build then writes a new table, for later steps to read. */
+    private void rollTo(Build build, String newTable) {
+        for (var node : cluster.nodes()) {
+            load.routeRedisClientsTo(cluster.allBut(node));
+            cluster.stop(node);
+            load.awaitProgress();
+            node.runPreviousRelease(build.jar());
+            cluster.restart(node);
+            awaitHealthy();
+            awaitRelease(node, build);
+            load.routeRedisClientsTo(cluster.nodes());
+            transferPrimary(LOAD_TABLE, 0, node);
+            verifyReplicasOn(node);
+            load.awaitProgress();
+            log.say("%s runs %s", node, build.name());
+        }
+        createTenant(build, newTable);
+        verifyCluster(tenants);
+    }
+
+    private void finalizeUpgrade() {
+        aitta(current, "upgrade", "finalize", "--yes");
+        clusterVersion = Release.CURRENT.maxVersion();
+        cluster.nodes().forEach(node -> awaitRelease(node, current));
+        createTenant(current, "finalized");
+        for (var node : cluster.nodes()) {
+            transferPrimary(LOAD_TABLE, 0, node);
+            verifyReplicasOn(node);
+            load.awaitProgress();
+        }
+        verifyCluster(tenants);
+    }
+
+    private void restoreUnderOtherNames() {
+        for (var tenant : tenantsInBackup) {
+            String copy = "restored-" + tenant.table();
+            aitta(current, "restore", backup, "--table", tenant.table(), "--as", copy);
+            awaitHealthy();
+            data.verifyKeys(cluster.node(1), copy, adminToken);
+        }
+        load.awaitProgress();
+        verifyCluster(tenants);
+    }
+
+    /** Only a restore into another cluster includes the users. */
+    private void restoreEverything() {
+        cluster.start();
+        awaitHealthy();
+        aitta(current, "restore", backup);
+        awaitHealthy();
+        verifyCluster(tenantsInBackup);
+    }
+
+    // ---- the data -----------------------------------------------------------------------------------------------
+
+    private void createTenant(Build build, String table) {
+        aitta(build, "table", "create", table, "--single-partition", "--replicas", "3");
+        addTenant(build, table);
+    }
+
+    /** Creates the user of an existing table, who then fills the table. */
+    private void addTenant(Build build, String table) {
+        String output = aitta(build, "user", "create", UpgradeData.userOf(table), "read-write:" + table);
+        awaitHealthy();
+        tenants.add(data.fill(cluster.node(1), table, output.strip()));
+    }
+
+    /** Makes a node the primary of the tenants' partitions, so that the reads come from that node's own store. */
+    private void verifyReplicasOn(NodeProcess node) {
+        for (var tenant : tenants) {
+            int partitions = cluster.partitionsOf(tenant.table());
+            for (int partition = 0; partition < partitions; partition++) {
+                transferPrimary(tenant.table(), partition, node);
+            }
+            data.verify(node, tenant);
+        }
+    }
+
+    private void verifyCluster(List<Tenant> expected) {
+        for (var node : cluster.nodes()) {
+            // A node that cannot read its files gets the data from its peers, which would hide an incompatible format.
+            assertThat(node.log().lines().filter(line -> line.contains("It will be rebuilt")))
+                    .as("reports of corrupt data in the log of %s", node)
+                    .isEmpty();
+            expected.forEach(tenant -> data.verify(node, tenant));
+        }
+        assertThat(cluster.restarts()).as("restarts of nodes by themselves").isZero();
+        AdminCommands.awaitEqualReplicas(shell(), TIMEOUT);
+    }
+
+    // ---- the cluster --------------------------------------------------------------------------------------------
+
+    /** A cluster with authentication, which users need. It is not started yet. */
+    private Cluster newCluster(String name) {
+        String authentication = "aitta.security.token-file=" + directory.resolve("tokens");
+        var plan = Cluster.Plan.of(NODES).withHeap("512m").with(authentication);
+        var created = new Cluster(plan, directory.resolve(name + "-data"), directory.resolve(name + "-logs"));
+        created.allowDelay(TIMEOUT);
+        created.authenticateWith(adminToken);
+        return created;
+    }
+
+    /** Returns when any one node may be stopped, and all nodes know the newest tables and users. */
+    private void awaitHealthy() {
+        cluster.awaitWhole();
+        aitta(current, "wait-healthy");
+    }
+
+    /** Waits until a node reports that it runs this build, at the expected cluster version. */
+    private void awaitRelease(NodeProcess node, Build build) {
+        String what = node + " runs " + build.name() + " at cluster version " + clusterVersion;
+        Await.until(what, TIMEOUT, () -> cluster.topologyOf(node).stream()
+                .filter(topology -> topology.getClusterVersion() == clusterVersion)
+                .flatMap(topology -> topology.getNodesList().stream())
+                .filter(entry -> entry.getId().equals(node.id))
+                .anyMatch(entry -> entry.getRelease().equals(build.name())));
+    }
+
+    /** Retries, because the orchestrator may be transferring the same primary after a restart. */
+    private void transferPrimary(String table, int partition, NodeProcess node) {
+        var error = new AtomicReference<String>();
+        Await.until(() -> node + " is the primary of " + table + "/" + partition + ": " + error, TIMEOUT, () -> {
+            var result = shell().run("transfer-primary", table, Integer.toString(partition), node.id);
+            error.set(result.err());
+            return result.status() == 0;
+        });
+    }
+
+    /** Runs the command line of a build as the administrator, and returns its output. Fails unless it succeeds. */
+    private String aitta(Build build, String... arguments) {
+        var words = new ArrayList<>(List.of("--timeout", TIMEOUT.toSeconds() + "s"));
+        words.addAll(List.of(arguments));
+        Shell.Result result = build.jar()
+                .map(jar -> runProcess(jar, words))
+                .orElseGet(() -> shell().run(words.toArray(String[]::new)));
+        assertThat(result.status())
+                .as("aitta %s of %s: %s%s", List.of(arguments), build.name(), result.out(), result.err())
+                .isZero();
+        return result.out();
+    }
+
+    private Shell.Result runProcess(Path jar, List<String> words) {
+        var command = Program.command(jar.toString());
+        command.addAll(words);
+        try (var program = Program.of(directory, command, environment())) {
+            var result = program.feed("").result(TIMEOUT);
+            return new Shell.Result(result.status(), result.outBytes(), result.err());
+        }
+    }
+
+    /** The command line of this build, which runs in this process. */
+    private Shell shell() {
+        return new Shell(endpoints()).withEnvironment(environment());
+    }
+
+    private Map<String, String> environment() {
+        return Map.of("AITTA_ENDPOINTS", endpoints(), "AITTA_TOKEN_FILE", adminTokenFile.toString());
+    }
+
+    private String endpoints() {
+        return cluster.nodes().stream().map(node -> node.endpoint().toString()).collect(Collectors.joining(","));
+    }
+}

@@ -54,7 +54,7 @@
     <fileSet>
       <directory>.</directory>
       <outputDirectory>/</outputDirectory>
-      <includes><include>README.md</include><include>ARCHITECTURE.md</include><include>CHANGELOG.md</include><include>LICENSE*</include></includes>
+      <includes><include>README.md</include><include>ARCHITECTURE.md</include><include>CHANGELOG.md</include><include>SECURITY.md</include><include>LICENSE*</include></includes>
     </fileSet>
   </fileSets>
 </assembly>

@@ -710,6 +710,46 @@
       </build>
     </profile>
     <profile>
+      <!-- mvn verify -Pcoverage, also with the profile of a tier: target/site/jacoco. Runs add up until 'mvn clean'. -->
+      <id>coverage</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <configuration><argLine>${aitta.test.jvm} @{aitta.coverage.agent}</argLine></configuration>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-failsafe-plugin</artifactId>
+            <configuration><argLine>${aitta.test.jvm} @{aitta.coverage.agent}</argLine></configuration>
+          </plugin>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <version>0.8.14</version>
+            <configuration>
+              <includes><include>io/aitta/**</include></includes>
+              <excludes><exclude>io/aitta/proto/**</exclude></excludes>
+            </configuration>
+            <executions>
+              <execution>
+                <!-- The test helper Coverage passes the agent on to the nodes that tests start. -->
+                <id>agent</id>
+                <goals><goal>prepare-agent</goal></goals>
+                <configuration><propertyName>aitta.coverage.agent</propertyName></configuration>
+              </execution>
+              <execution>
+                <id>report</id>
+                <phase>post-integration-test</phase>
+                <goals><goal>report</goal></goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <!-- mvn verify -Pslow -Dit.test=NAME runs this class and no unit tests. -->
       <id>one-it</id>
       <activation><property><name>it.test</name></property></activation>

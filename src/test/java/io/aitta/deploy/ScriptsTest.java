@@ -130,7 +130,8 @@ class ScriptsTest {
     private static List<Path> scripts() throws IOException {
         var scripts = new ArrayList<Path>();
         try (Stream<Path> deployed = Files.walk(DeployFiles.DEPLOY)) {
-            var files = Stream.concat(deployed, Stream.of(Path.of("aitta"), Path.of(".ci", "run")));
+            var others = Stream.of(Path.of("aitta"), Path.of(".ci", "run"), Path.of(".ci", "coverage"));
+            var files = Stream.concat(deployed, others);
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 if (Files.readString(file).startsWith("#!")) {
                     scripts.add(file);

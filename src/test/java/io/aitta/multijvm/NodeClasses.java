@@ -51,8 +51,11 @@ final class NodeClasses {
         }
     }
 
-    /** Options for the JVM of a node, which make it use the archive if there is one. */
+    /** Options for the JVM of a node, which make it measure {@link Coverage}, or else use the archive if there is one. */
     static synchronized List<String> options() {
+        if (Coverage.AGENT.isPresent()) {
+            return List.of(Coverage.AGENT.get());
+        }
         if (options == null) {
             options = packagedJar()
                     .map(jar -> List.of("-XX:SharedArchiveFile=" + archiveOf(jar)))

@@ -75,7 +75,6 @@ final class NodeProcess extends ForkedNode {
     }
 
     // Overridden only to be visible in this package.
-
     @Override
     protected void changePorts() {
         super.changePorts();
@@ -83,6 +82,7 @@ final class NodeProcess extends ForkedNode {
 
     @Override
     protected void close() {
+        Coverage.save(this);
         super.close();
     }
 

@@ -11,8 +11,8 @@ updates:
       pekko:
         patterns: ['org.apache.pekko:*', 'org.scala-lang:*']
       # The server and the client must have the same versions of these.
-      grpc:
-        patterns: ['io.grpc:*', 'com.google.protobuf:*']
+      client:
+        patterns: ['io.grpc:*', 'com.google.protobuf:*', 'org.jspecify:*']
       build:
         patterns: ['org.apache.maven.plugins:*', '*-maven-plugin']
       # RocksDB and H2 write the data directory, so each gets a pull request of its own.

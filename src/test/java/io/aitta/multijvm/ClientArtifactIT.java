@@ -47,7 +47,7 @@ class ClientArtifactIT {
 
     @Test
     void theClientHasTheVersionsOfTheServer() throws IOException {
-        for (String property : List.of("grpc.version", "protobuf.version")) {
+        for (String property : List.of("grpc.version", "protobuf.version", "jspecify.version")) {
             String element = "<" + property + ">([^<]+)<";
             assertThat(found(element, CLIENT_POM)).as(property).isEqualTo(found(element, AITTA_POM));
         }

@@ -1,5 +1,7 @@
 package io.aitta.common;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Counts the heap that the partitions of a node take from one {@link HeapShare}. It only counts: each user decides what
  * to evict, reject or delay while the pool is full. Thread-safe.
@@ -8,7 +10,7 @@ public final class HeapPool {
     private final long limitBytes;
 
     /** The parent pool, in which this pool's charges also count; null unless this pool was made by {@link #part}. */
-    private final HeapPool whole;
+    private final @Nullable HeapPool whole;
 
     /** Written under the lock of this pool. */
     private volatile long usedBytes;
@@ -17,7 +19,7 @@ public final class HeapPool {
         this(limitBytes, null);
     }
 
-    private HeapPool(long limitBytes, HeapPool whole) {
+    private HeapPool(long limitBytes, @Nullable HeapPool whole) {
         this.limitBytes = limitBytes;
         this.whole = whole;
     }

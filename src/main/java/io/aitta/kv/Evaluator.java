@@ -49,6 +49,7 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Turns operations into log entries, on the primary. An entry holds the operations' {@link Effects}, not the
@@ -161,8 +162,8 @@ public final class Evaluator {
      * @param operations each a serialized {@code aitta.record.v1.Operation}; must not be modified afterwards
      * @param tags one for each operation, as {@link Deferral} explains. Empty if no operation may be deferred
      */
-    public record Request(SessionStamp stamp, List<byte[]> operations, List<Integer> tags) {
-        public Request(SessionStamp stamp, List<byte[]> operations) {
+    public record Request(@Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags) {
+        public Request(@Nullable SessionStamp stamp, List<byte[]> operations) {
             this(stamp, operations, List.of());
         }
     }
@@ -257,7 +258,7 @@ public final class Evaluator {
      * This partition's part of {@link #history}. Null until the first entry, because it starts at the current revision,
      * which {@link #inRecoveryEpoch} may raise before then.
      */
-    private RemovalHistory.OfPartition removals;
+    private RemovalHistory.@Nullable OfPartition removals;
 
     private record Pending(RowBatch rows, long bytes, WorkMemory.Claim memory, List<SessionUpdate> sessions) {
         long unclaimedBytes() {
@@ -714,7 +715,7 @@ public final class Evaluator {
          * Evaluates an operation, or defers it if an earlier operation of the same connection was deferred, so that it
          * does not overtake that operation. Returns null if the operation has to wait for another entry.
          */
-        private byte[] addInOrder(byte[] operation, int tag, Set<Integer> deferredConnections) {
+        private byte @Nullable [] addInOrder(byte[] operation, int tag, Set<Integer> deferredConnections) {
             isInOwnSession = false;
             if (!deferredConnections.isEmpty() && deferredConnections.contains(Deferral.connectionOf(tag))) {
                 return admit(DEFERRED);
@@ -762,7 +763,7 @@ public final class Evaluator {
         }
 
         /** Returns the outcome; null if the operation has to wait for another entry. */
-        private byte[] add(byte[] encoded, boolean mayDefer) {
+        private byte @Nullable [] add(byte[] encoded, boolean mayDefer) {
             var operation = OperationType.decode(encoded)
                     .filter(decoded -> !decoded.hasPoll())
                     .orElse(null);
@@ -786,7 +787,7 @@ public final class Evaluator {
             return outcome;
         }
 
-        private byte[] addWrite(Operation operation, boolean mayDefer) {
+        private byte @Nullable [] addWrite(Operation operation, boolean mayDefer) {
             var stamp = operation.hasSession() ? operation.getSession() : null;
             int keysChecksum = stamp == null ? 0 : Operations.checksum(operation);
             var known =
@@ -833,7 +834,7 @@ public final class Evaluator {
          * Runs a blocking command and registers it as a waiter if it finds nothing, or cancels a waiter. Registering
          * the same waiter again has no effect. Returns null if the operation has to wait for another entry.
          */
-        private byte[] addWait(Operation operation, Wait wait, boolean mayDefer) {
+        private byte @Nullable [] addWait(Operation operation, Wait wait, boolean mayDefer) {
             var lane = waiters.heardFrom(wait, position, wallClockMillis);
             long since = wait.getSince() == 0 ? position : wait.getSince();
             var waiting = Outcome.newBuilder()
@@ -948,7 +949,7 @@ public final class Evaluator {
          *
          * @return null if the node has no {@link WorkMemory} for the operation now
          */
-        private Outcome execute(Operation operation, boolean mayDefer) {
+        private @Nullable Outcome execute(Operation operation, boolean mayDefer) {
             keys.packAt(Operations.table(operation).getClusterVersion());
             keys.begin(Operations.maxBytes(operation));
             var outcome = mayDefer ? attemptWithoutWaiting(operation) : attempt(operation);
@@ -970,7 +971,7 @@ public final class Evaluator {
             }
         }
 
-        private Outcome attempt(Operation operation) {
+        private @Nullable Outcome attempt(Operation operation) {
             try {
                 if (growthRejection.isPresent() && Operations.adds(operation)) {
                     rows.requireDiskSpace();
@@ -1005,7 +1006,7 @@ public final class Evaluator {
         }
 
         /** Keeps the writes of the current operation if its outcome was admitted, and undoes them otherwise. */
-        private byte[] keep(byte[] admitted) {
+        private byte @Nullable [] keep(byte @Nullable [] admitted) {
             if (admitted == null) {
                 keys.rollBack();
             } else {
@@ -1031,7 +1032,7 @@ public final class Evaluator {
          * Adds an outcome's size to the entry and returns the outcome; null if the entry would become too large. The
          * operation of an otherwise empty entry always fits.
          */
-        private byte[] admit(byte[] outcome, int overheadBytes) {
+        private byte @Nullable [] admit(byte[] outcome, int overheadBytes) {
             long bytes = outcomeBytes + outcome.length + overheadBytes;
             // A slow script may exceed the target size, because its request would time out if it had to run again in
             // the next entry.

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Describes one write method of the gRPC API: how to find a request's keys, whether it adds data, how it is validated,
@@ -63,7 +64,7 @@ public final class GrpcWrite<Q extends Message> {
      * Builds the response of a FAST write, which is sent without waiting for the outcome. Null if that response is
      * empty.
      */
-    private final Function<Q, Message> fastResponse;
+    private final @Nullable Function<Q, Message> fastResponse;
 
     private final FieldDescriptor inOperation;
     private final FieldDescriptor inOutcome;
@@ -91,7 +92,7 @@ public final class GrpcWrite<Q extends Message> {
             Predicate<Q> adds,
             BiConsumer<Q, Checks> check,
             Action<Q> action,
-            Function<Q, Message> fastResponse) {
+            @Nullable Function<Q, Message> fastResponse) {
         this.prototype = prototype;
         this.keys = keys;
         this.adds = adds;

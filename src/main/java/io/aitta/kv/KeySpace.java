@@ -33,6 +33,7 @@ import java.util.SplittableRandom;
 import java.util.function.BiConsumer;
 import java.util.function.ToIntFunction;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A partition's keys as an operation sees them: with the writes of all earlier operations, and without expired keys. An
@@ -52,7 +53,7 @@ public final class KeySpace {
     private static final int LISTED_NAME_BYTES = 8 << 10;
 
     /** The partition's rows; null in a single-value view ({@link #ofValue}). */
-    private final MeteredRows rows;
+    private final @Nullable MeteredRows rows;
 
     private final SlotRange slots;
     private final List<Change> changes = new ArrayList<>();
@@ -70,10 +71,10 @@ public final class KeySpace {
     private long flushedVersion;
 
     /** The partition's clock; null unless {@link #onPrimary} was called. */
-    private LogClock clock;
+    private @Nullable LogClock clock;
 
     /** The recent removals of keys, for WATCH; null unless {@link #onPrimary} was called. */
-    private RemovalHistory.OfPartition history;
+    private RemovalHistory.@Nullable OfPartition history;
 
     private long timestampMillis;
     private long revision;
@@ -103,13 +104,13 @@ public final class KeySpace {
     private ToIntFunction<Publication> subscribers = message -> 0;
 
     private long seed;
-    private SplittableRandom random;
+    private @Nullable SplittableRandom random;
 
     /**
      * The key that was read last, whose row is in {@link #cachedRow}; null after a write. Operations often read one key
      * several times.
      */
-    private ByteString cachedKey;
+    private @Nullable ByteString cachedKey;
 
     private Optional<StoredValue> cachedRow;
 
@@ -117,7 +118,7 @@ public final class KeySpace {
      * @param mayHoldCollections false only if the partition has no collection and no chunked string. Setting a key then
      *     need not read the old value, because it has no further rows to delete
      */
-    KeySpace(MeteredRows rows, SlotRange slots, long timestampMillis, long revision, boolean mayHoldCollections) {
+    KeySpace(@Nullable MeteredRows rows, SlotRange slots, long timestampMillis, long revision, boolean mayHoldCollections) {
         this.rows = rows;
         this.slots = slots;
         this.timestampMillis = timestampMillis;
@@ -407,7 +408,7 @@ public final class KeySpace {
      *
      * @param names the stored names of all its rows; null if they are not known
      */
-    public void deleteCollection(Change.Builder change, List<ByteString> names) {
+    public void deleteCollection(Change.Builder change, @Nullable List<ByteString> names) {
         get(change.getKey()).ifPresent(old -> {
             change.setKind(Change.Kind.DELETE).setVersion(version()).setStaleExpiryMillis(Expiry.dueMillis(old));
             add(names == null || PackedRows.isPacked(old) ? dropFields(old, change) : dropFields(names, change));
@@ -620,7 +621,7 @@ public final class KeySpace {
                 : dropFields(Elements.fewNames(this, change.getKey(), old), change);
     }
 
-    private static Change.Builder dropFields(List<ByteString> names, Change.Builder change) {
+    private static Change.Builder dropFields(@Nullable List<ByteString> names, Change.Builder change) {
         boolean isListed =
                 names != null && names.stream().mapToInt(ByteString::size).sum() <= LISTED_NAME_BYTES;
         return isListed ? change.addAllDroppedFields(names) : change.setDropsAllFields(true);

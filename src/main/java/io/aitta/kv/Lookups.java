@@ -1,11 +1,12 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import org.jspecify.annotations.Nullable;
 
 /** Counts the keys that read-only Redis commands find and miss, for INFO. Not thread-safe. */
 public final class Lookups {
     private boolean isCounting;
-    private ByteString lastKey;
+    private @Nullable ByteString lastKey;
     private int hits;
     private int misses;
 

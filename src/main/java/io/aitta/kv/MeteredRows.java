@@ -8,6 +8,7 @@ import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The rows that the operations of one log entry read and write, and the one place that limits their work. An operation
@@ -268,7 +269,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         requireWritable(logBytes - logBytesAtSavepoint);
     }
 
-    private void countRead(byte[] key, byte[] rowOrNull) {
+    private void countRead(byte[] key, byte @Nullable [] rowOrNull) {
         checkTime();
         int bytes = key.length + (rowOrNull == null ? 0 : rowOrNull.length);
         readBytes += bytes;
@@ -316,7 +317,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     @Override
-    public byte[] get(byte[] key) {
+    public byte @Nullable [] get(byte[] key) {
         byte[] row = view.get(WrongPartition.check(key, slots));
         countRead(key, row);
         return row;

@@ -20,6 +20,7 @@ import io.aitta.proto.v1.TransactionRequest;
 import java.util.List;
 import java.util.Optional;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes client writes. An operation is serialized once, here, and reaches the primary's {@link Evaluator} unchanged.
@@ -38,7 +39,7 @@ public final class Operations {
     }
 
     /** @param timeToLiveMillis counts from the timestamp of the operation's batch; 0 if the value never expires */
-    public static byte[] set(ByteString key, ByteString value, long timeToLiveMillis, SessionStamp session) {
+    public static byte[] set(ByteString key, ByteString value, long timeToLiveMillis, @Nullable SessionStamp session) {
         var set = SetRequest.newBuilder().setKey(key).setValue(value);
         if (timeToLiveMillis != 0) {
             set.setTimeToLiveMillis(timeToLiveMillis);
@@ -46,12 +47,12 @@ public final class Operations {
         return encode(Operation.newBuilder().setSet(set), session);
     }
 
-    public static byte[] delete(ByteString key, SessionStamp session) {
+    public static byte[] delete(ByteString key, @Nullable SessionStamp session) {
         return delete(key, null, false, session);
     }
 
     /** @param condition null: no condition; otherwise it must have a kind */
-    public static byte[] delete(ByteString key, Condition condition, boolean returnPrevious, SessionStamp session) {
+    public static byte[] delete(ByteString key, @Nullable Condition condition, boolean returnPrevious, @Nullable SessionStamp session) {
         var delete = DeleteRequest.newBuilder().setKey(key).setReturnPrevious(returnPrevious);
         if (condition != null) {
             delete.setCondition(condition);
@@ -60,7 +61,7 @@ public final class Operations {
     }
 
     /** Removes all keys of a span, whichever slots the partition owns. */
-    public static byte[] deleteRange(KeySpan span, SessionStamp session) {
+    public static byte[] deleteRange(KeySpan span, @Nullable SessionStamp session) {
         var deleteRange = DeleteRangeOperation.newBuilder().setFrom(span.from()).setTo(span.to());
         return encode(Operation.newBuilder().setDeleteRange(deleteRange), session);
     }
@@ -88,7 +89,7 @@ public final class Operations {
     }
 
     /** Like {@link #marker(ByteString)}, with a session stamp, which may be null. */
-    public static byte[] marker(ByteString name, SessionStamp session) {
+    public static byte[] marker(ByteString name, @Nullable SessionStamp session) {
         return encode(Operation.newBuilder().setMarker(name), session);
     }
 
@@ -126,7 +127,7 @@ public final class Operations {
      *
      * @param operation must not have a session stamp yet
      */
-    public static byte[] encode(Operation.Builder operation, SessionStamp session) {
+    public static byte[] encode(Operation.Builder operation, @Nullable SessionStamp session) {
         if (session != null) {
             operation.setSession(session);
         }
@@ -137,7 +138,7 @@ public final class Operations {
      * The kind of a serialized {@code Outcome}, read from the tag of its first field without parsing the message.
      * {@code KIND_NOT_SET} if the outcome is empty, and null if the first field is not a kind.
      */
-    public static Outcome.KindCase kindOf(byte[] outcome) {
+    public static Outcome.@Nullable KindCase kindOf(byte[] outcome) {
         // A protobuf tag has one byte for field numbers up to 15, and two bytes for higher numbers.
         int tag = outcome.length == 0 ? 0 : outcome[0] >= 0 ? outcome[0] : outcome[0] & 0x7f | outcome[1] << 7;
         return Outcome.KindCase.forNumber(WireFormat.getTagFieldNumber(tag));

@@ -15,6 +15,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** Serves reads on any replica. A Redis command runs as on the primary, but over a read-only view. */
 public final class Queries {
@@ -77,7 +78,7 @@ public final class Queries {
         }
     }
 
-    private static GetOutcome serve(GetOperation get, KeySpace keys, ReplyPacker packer) {
+    private static GetOutcome serve(GetOperation get, KeySpace keys, @Nullable ReplyPacker packer) {
         var outcome = GetOutcome.newBuilder();
         if (get.hasRedis()) {
             var reply = run(get.getRedis(), keys, packer);
@@ -95,7 +96,7 @@ public final class Queries {
         return outcome.build();
     }
 
-    private static RedisReply run(RedisRequest request, KeySpace keys, ReplyPacker packer) {
+    private static RedisReply run(RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer) {
         if (!DataCommands.isComplete(request)) {
             return Replies.error(ErrorReason.MALFORMED_OPERATION, "the replica does not know the command");
         }

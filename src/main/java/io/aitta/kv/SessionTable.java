@@ -28,6 +28,7 @@ import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The write sessions of one partition, which deduplicate retries. A session is identified by a client id, and holds the
@@ -182,7 +183,7 @@ public final class SessionTable {
     }
 
     /** Returns a client's session, which is loaded if necessary; null if the client has none. */
-    private Session find(ByteString client) {
+    private @Nullable Session find(ByteString client) {
         wasUsed = true;
         var session = sessions.get(client);
         if (session != null || unloadedSessions == 0 || absent.contains(client)) {

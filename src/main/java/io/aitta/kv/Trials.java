@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiPredicate;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the {@link Trial}s of reads and writes. A trial runs the same function as the request itself, so no command has to
@@ -126,7 +127,7 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
     private static RowReader withoutRanges(RowReader rows) {
         return new RowReader() {
             @Override
-            public byte[] get(byte[] key) {
+            public byte @Nullable [] get(byte[] key) {
                 return rows.get(key);
             }
 

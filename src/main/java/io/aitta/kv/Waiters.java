@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The blocked commands (<em>waiters</em>) of a partition, at its primary. Each node registers its waiters through its
@@ -296,7 +297,7 @@ final class Waiters {
     }
 
     /** The waiter to try next; null if none can succeed. The caller must call {@link #served}, {@link #foundNothing} or {@link #hold}. */
-    Waiter next() {
+    @Nullable Waiter next() {
         return ready.isEmpty() ? null : nextQueue().waiters.first();
     }
 

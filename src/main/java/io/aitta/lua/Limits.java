@@ -6,6 +6,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Enforces the limits of one Lua state, and aborts its script.
@@ -99,7 +100,7 @@ public final class Limits {
 
     private boolean mayClaim = true;
     private boolean hasClaim;
-    private volatile RuntimeException abortCause;
+    private volatile @Nullable RuntimeException abortCause;
 
     Limits(long state, NativeScope scope) {
         this.state = state;

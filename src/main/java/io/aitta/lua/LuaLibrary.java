@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Loads Lua's native library when the first script runs. As with RocksDB's library, the unpacked file is removed right
@@ -19,7 +20,7 @@ public final class LuaLibrary {
     private static final Path TEMPORARY = Path.of(System.getProperty("java.io.tmpdir"));
 
     private static Path fallback = TEMPORARY;
-    private static Library library;
+    private static @Nullable Library library;
 
     private LuaLibrary() {}
 

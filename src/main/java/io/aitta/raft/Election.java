@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A replica's part in elections: for whom it votes, when it stands for election, and how it counts votes.
@@ -81,7 +82,7 @@ final class Election {
     private final Set<NodeId> awaitedVoters = new HashSet<>();
 
     /** The request that a candidate repeats at each timeout; null if the next timeout starts a pre-vote instead. */
-    private PeerMessage.RequestVote voteRequest;
+    private PeerMessage.@Nullable RequestVote voteRequest;
     /** How often {@link #voteRequest} has been rejected. */
     private int rejections;
     /**
@@ -90,7 +91,7 @@ final class Election {
      */
     private long votedAt = NEVER;
     /** The last rival whose pre-vote or vote this replica has granted since the group last had a primary, or null. */
-    private NodeId supportedRival;
+    private @Nullable NodeId supportedRival;
     /** How often this replica has yielded to a rival at an election timeout, since the group last had a primary. */
     private int yields;
 

@@ -4,6 +4,7 @@ import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
 import java.util.ArrayDeque;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** A peer's replication progress, as its primary knows it. */
 final class Progress {
@@ -84,7 +85,7 @@ final class Progress {
      * peer is not offered a second snapshot merely because that would be cheaper than entries. Otherwise a busy
      * partition might send snapshots forever.
      */
-    Offer offer;
+    @Nullable Offer offer;
     /** The latest send timestamp that the peer has echoed in a response. */
     long lastAckedSend = PrimaryRole.NO_ACK;
 

@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One replica's part in its group: Raft with pre-vote, leases and elections that start from a failure detector instead
@@ -56,7 +57,7 @@ public final class RaftNode {
      */
     private LogIndex announcedCommit = LogIndex.ZERO;
     /** The state that only a primary has; null in every other role. */
-    private PrimaryRole primary;
+    private @Nullable PrimaryRole primary;
 
     private boolean persisting;
     /** See {@link Input.StoreFlushed#snapshotTo}. Never after the checkpoint. */

@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.NodeId;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Gives a record of {@code topology.proto} typed ids and behavior. The record is the whole state, so storing or sending
@@ -25,7 +26,7 @@ public abstract class RecordView<R extends Message> {
     }
 
     @Override
-    public final boolean equals(Object other) {
+    public final boolean equals(@Nullable Object other) {
         return other instanceof RecordView<?> that && record.equals(that.record);
     }
 

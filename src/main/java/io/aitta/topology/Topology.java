@@ -24,6 +24,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The nodes, tables, partitions and replicas of a cluster, at one epoch. Immutable. Nodes are sorted by id, tables by
@@ -57,8 +58,8 @@ public final class Topology {
 
     private final Map<PartitionId, PartitionId> splitting = new TreeMap<>();
     // Both caches are filled on first use. Two threads may do so at the same time, which is harmless.
-    private volatile Map<NodeId, List<PartitionInfo>> byNode;
-    volatile byte[] encoded;
+    private volatile @Nullable Map<NodeId, List<PartitionInfo>> byNode;
+    volatile byte @Nullable [] encoded;
 
     /** Creates a topology without moves and without removed nodes. */
     public Topology(
@@ -375,7 +376,7 @@ public final class Topology {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof Topology that
                 && epoch.equals(that.epoch)
                 && clusterId.equals(that.clusterId)

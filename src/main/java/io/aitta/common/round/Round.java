@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -18,12 +19,12 @@ public final class Round {
     private static final Logger LOG = LoggerFactory.getLogger(Round.class);
 
     /** Null while the thread is not in a round. */
-    private static final ThreadLocal<Round> CURRENT = new ThreadLocal<>();
+    private static final ThreadLocal<@Nullable Round> CURRENT = new ThreadLocal<>();
 
     private final BooleanSupplier isLastTask;
 
     /** The actions to run at the end of the round. Null after {@link #stopDeferring}. Guarded by this. */
-    private List<Runnable> actions = new ArrayList<>();
+    private @Nullable List<Runnable> actions = new ArrayList<>();
 
     /** @param isLastTask tells whether the round has no work after its current task */
     Round(BooleanSupplier isLastTask) {
@@ -71,7 +72,7 @@ public final class Round {
         }
     }
 
-    private synchronized Runnable nextAction() {
+    private synchronized @Nullable Runnable nextAction() {
         return actions == null || actions.isEmpty() ? null : actions.remove(0);
     }
 

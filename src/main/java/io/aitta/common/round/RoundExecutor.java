@@ -18,6 +18,7 @@ import org.apache.pekko.dispatch.DispatcherPrerequisites;
 import org.apache.pekko.dispatch.ExecutorServiceConfigurator;
 import org.apache.pekko.dispatch.ExecutorServiceFactory;
 import org.apache.pekko.dispatch.MonitorableThreadFactory;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A thread pool that works in {@link Round rounds}. A worker runs the waiting tasks in order, and the tasks that these
@@ -63,7 +64,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     }
 
     /** Null unless this executor is an event loop. */
-    private final Poller poller;
+    private final @Nullable Poller poller;
 
     private final int maxWorkers;
     private final int maxDetached;
@@ -91,7 +92,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
         this(maxWorkers, maxDetached, factory, null);
     }
 
-    private RoundExecutor(int maxWorkers, int maxDetached, ThreadFactory factory, Poller poller) {
+    private RoundExecutor(int maxWorkers, int maxDetached, ThreadFactory factory, @Nullable Poller poller) {
         // The fields working and detached limit the number of threads. The superclass only serves to reuse threads.
         super(
                 0,

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Row writes that are not in the store yet, sorted and with the last write of each row only. It is both what a replica
@@ -23,13 +24,13 @@ public final class RowBatch implements RowLayout.Writer {
 
     private static final Comparator<byte[]> ORDER = Arrays::compareUnsigned;
 
-    private record Undo(Map<byte[], byte[]> map, byte[] key, byte[] previous) {}
+    private record Undo(Map<byte[], byte[]> map, byte[] key, byte @Nullable [] previous) {}
 
     private final TreeMap<byte[], byte[]> rows = new TreeMap<>(ORDER);
     private final TreeMap<byte[], byte[]> deletedRanges = new TreeMap<>(ORDER);
 
     /** The undo log of the writes since the savepoint; null if no savepoint has been set. */
-    private List<Undo> undo;
+    private @Nullable List<Undo> undo;
 
     /**
      * The deleted ranges, which are disjoint: each map entry is a range from its key (inclusive) to its value
@@ -73,7 +74,7 @@ public final class RowBatch implements RowLayout.Writer {
         set(deletedRanges, start, end);
     }
 
-    private void set(Map<byte[], byte[]> map, byte[] key, byte[] valueOrNull) {
+    private void set(Map<byte[], byte[]> map, byte[] key, byte @Nullable [] valueOrNull) {
         byte[] previous = valueOrNull == null ? map.remove(key) : map.put(key, valueOrNull);
         if (undo != null) {
             undo.add(new Undo(map, key, previous));
@@ -98,7 +99,7 @@ public final class RowBatch implements RowLayout.Writer {
     public RowReader over(RowReader base) {
         return new RowReader() {
             @Override
-            public byte[] get(byte[] key) {
+            public byte @Nullable [] get(byte[] key) {
                 byte[] row = rows.get(key);
                 if (row != null) {
                     return row == TOMBSTONE ? null : row;

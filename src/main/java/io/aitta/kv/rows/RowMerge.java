@@ -4,6 +4,7 @@ import java.util.Arrays;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Merges newer rows, such as buffered writes, into one iteration over stored rows. A newer row replaces the stored row
@@ -15,7 +16,7 @@ public final class RowMerge {
     private final BiPredicate<byte[], byte[]> visitor;
 
     /** The next written row; null if there is none. */
-    private Map.Entry<byte[], byte[]> next;
+    private Map.@Nullable Entry<byte[], byte[]> next;
 
     /** @param written the newer rows of the range, or {@link RowBatch#TOMBSTONE}, in the order of the visit */
     public RowMerge(Iterator<Map.Entry<byte[], byte[]>> written, boolean reverse, BiPredicate<byte[], byte[]> visitor) {

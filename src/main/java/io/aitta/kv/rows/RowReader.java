@@ -4,6 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
 import com.google.protobuf.UnsafeByteOperations;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the rows of one partition. Rows are sorted by their keys, as unsigned bytes; {@link RowLayout} says what they
@@ -12,7 +13,7 @@ import java.util.function.BiPredicate;
 public interface RowReader {
 
     /** Returns null if there is no such row. */
-    byte[] get(byte[] key);
+    byte @Nullable [] get(byte[] key);
 
     /**
      * Visits the rows from {@code from} (inclusive) to {@code to} (exclusive), in key order.
@@ -43,7 +44,7 @@ public interface RowReader {
     class Failure extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        public Failure(String message, Throwable cause) {
+        public Failure(String message, @Nullable Throwable cause) {
             super(message, cause);
         }
 

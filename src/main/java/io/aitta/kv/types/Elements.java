@@ -20,6 +20,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The rows of one collection, for the duration of one command: a sorted map from names to values, plus metadata. Each
@@ -69,13 +70,13 @@ public final class Elements {
     /**
      * All rows of a packed collection, with the buffered {@link #writes} applied; null if the collection is not packed.
      */
-    private PackedRows packed;
+    private @Nullable PackedRows packed;
 
     /**
      * The rows that were in the header when this handle unpacked the collection. The store does not have them as
      * separate rows yet, so {@link #save} logs them. Null unless this handle has unpacked a stored collection.
      */
-    private RowBatch unpacked;
+    private @Nullable RowBatch unpacked;
 
     /** Whether the current operation had already written the collection when this handle was opened. */
     private boolean isRewritten;
@@ -93,7 +94,7 @@ public final class Elements {
 
     /** @param header the key's current row; null to begin with an empty collection */
     private Elements(
-            KeySpace keys, ByteString key, ValueType type, StoredValue header, long timeToLiveMillis, boolean isRaw) {
+            KeySpace keys, ByteString key, ValueType type, @Nullable StoredValue header, long timeToLiveMillis, boolean isRaw) {
         this.keys = keys;
         this.key = key;
         this.type = type;
@@ -161,7 +162,7 @@ public final class Elements {
      * The stored names of all rows of a collection, even if it has expired, so that the rows can be deleted one by one.
      * Null if there are more than {@link #FEW_ROWS}, or if the operation has no budget left to read them.
      */
-    public static List<ByteString> fewNames(KeySpace keys, ByteString key, StoredValue header) {
+    public static @Nullable List<ByteString> fewNames(KeySpace keys, ByteString key, StoredValue header) {
         if (Chunks.isChunked(header)) {
             int length = Chunks.length(header);
             return Chunks.count(length) <= FEW_ROWS ? Chunks.names(length) : null;
@@ -254,7 +255,7 @@ public final class Elements {
      *     collection
      * @return whether the visitor stopped the iteration
      */
-    public boolean visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
+    public boolean visit(ByteString from, @Nullable ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
         if (packed != null) {
             keys.checkTime();
             byte[] end = to == null ? null : packedName(to);
@@ -269,7 +270,7 @@ public final class Elements {
     }
 
     /** The first name that {@link #visit} would find. */
-    public Optional<ByteString> firstName(ByteString from, ByteString to, boolean reverse) {
+    public Optional<ByteString> firstName(ByteString from, @Nullable ByteString to, boolean reverse) {
         var found = new ArrayList<ByteString>(1);
         visit(from, to, reverse, (name, value) -> !found.add(name));
         return found.stream().findFirst();

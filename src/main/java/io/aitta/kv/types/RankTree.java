@@ -10,6 +10,7 @@ import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Translates between the names in the index of a sorted set and their ranks, in logarithmic time. It is a counted B+
@@ -101,10 +102,10 @@ final class RankTree {
         private long splitDelay;
 
         /** The children of an inner node; null until {@link RankTree#children} has read them, and for a leaf. */
-        private List<Node> children;
+        private @Nullable List<Node> children;
 
         /** The node's row as it was last read or written; null if neither has happened. */
-        private ByteString stored;
+        private @Nullable ByteString stored;
 
         private boolean isChanged;
 

@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The sorted set type. Its metadata is the summary of its {@link RankTree}, if it has one, and the {@link Extents} of its
@@ -111,7 +112,7 @@ public final class SortedSetValue {
      * The window of the members from {@code from} (inclusive) to {@code to} (exclusive), in lexicographic order. A null
      * bound stands for the position after all members.
      */
-    public Window byMember(ByteString from, ByteString to) {
+    public Window byMember(@Nullable ByteString from, @Nullable ByteString to) {
         if (size() == 0) {
             return Window.EMPTY;
         }

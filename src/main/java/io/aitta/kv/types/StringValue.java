@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A string of any size, for the duration of one command that reads or writes parts of it. It reads and logs only the
@@ -25,7 +26,7 @@ public final class StringValue {
     private final StoredValue row;
 
     /** The stored chunks; null unless the stored string is chunked. */
-    private final Elements stored;
+    private final @Nullable Elements stored;
 
     /** The stored chunks that have been read so far, by index. The value is empty for a chunk that does not exist. */
     private final Map<Integer, Optional<ByteString>> loaded = new HashMap<>();

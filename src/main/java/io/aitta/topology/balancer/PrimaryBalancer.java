@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the replicas that should be preferred as primaries. If the node of the preferred replica is draining, another
@@ -31,7 +32,7 @@ final class PrimaryBalancer {
     /**
      * The only partition of the table {@code default} (Redis's database 0); null if that table is missing or sharded.
      */
-    private final ProjectedPartition firstDatabase;
+    private final @Nullable ProjectedPartition firstDatabase;
 
     PrimaryBalancer(List<TablePlan> tables, PlanNodes nodes) {
         this.tables = tables;

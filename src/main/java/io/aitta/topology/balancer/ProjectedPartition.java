@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A partition as it will be after its move in progress, if it has one. Nodes are identified by their positions.
@@ -21,12 +22,12 @@ import java.util.stream.IntStream;
 record ProjectedPartition(
         TableInfo table,
         PartitionInfo info,
-        Move move,
+        @Nullable Move move,
         int wanted,
         PlanNodes nodes,
         List<Integer> voters,
         List<Integer> learners) {
-    static ProjectedPartition of(TableInfo table, PartitionInfo info, Move move, PlanNodes nodes) {
+    static ProjectedPartition of(TableInfo table, PartitionInfo info, @Nullable Move move, PlanNodes nodes) {
         var projected = new ProjectedPartition(
                 table, info, move, table.replicasWantedOf(info), nodes, new ArrayList<>(), new ArrayList<>());
         PartitionInfo after = move == null ? info : move.ended(info, !move.cancelling());

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** Plans the moves of one table. */
 final class TablePlan {
@@ -19,7 +20,7 @@ final class TablePlan {
     private final boolean balancing;
     private final List<ProjectedPartition> projections = new ArrayList<>();
     private final List<PlannedMove> moves = new ArrayList<>();
-    private TableShares shares;
+    private @Nullable TableShares shares;
     private boolean settled;
 
     /** Starts a plan for the table. As a side effect, adds the table's voters to the counts in {@code nodes}. */

@@ -28,6 +28,7 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The planned moves that have not started yet. Planning is expensive in a large cluster, so a plan is reused until all
@@ -59,8 +60,8 @@ final class MoveBacklog {
      */
     private record Progress(long begun, int inProgress) {}
 
-    private PlanInputs planInputs;
-    private Progress plannedAt;
+    private @Nullable PlanInputs planInputs;
+    private @Nullable Progress plannedAt;
     private long plannedAtNanos;
     private Planner.Plan plan = new Planner.Plan(List.of(), List.of(), Collections.emptySortedSet());
     private List<PlannedMove> waiting = new ArrayList<>();

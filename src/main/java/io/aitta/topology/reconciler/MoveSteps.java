@@ -16,6 +16,7 @@ import io.aitta.topology.TopologyCommand.MoveEnd;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the next step of a move from the current state of the partition's group. A pure function, so every orchestrator
@@ -261,7 +262,7 @@ public final class MoveSteps {
         return true;
     }
 
-    private static boolean isAddedBy(NodeId learner, Move move) {
+    private static boolean isAddedBy(NodeId learner, @Nullable Move move) {
         // A move that was cancelled too late runs to completion, but no longer needs a learner to be added.
         return move != null && !move.cancelling() && move.to().equals(Optional.of(learner));
     }
@@ -270,13 +271,13 @@ public final class MoveSteps {
      * Whether the node's replica is added back to the group as a learner by this move: the move demotes it, or promotes
      * it and may be rolled back.
      */
-    private static boolean endsAsLearner(NodeId node, Move move) {
+    private static boolean endsAsLearner(NodeId node, @Nullable Move move) {
         return move != null
                 && (move.demotes() && move.from().equals(Optional.of(node))
                         || move.promotes() && move.to().equals(Optional.of(node)));
     }
 
-    private static boolean isRemovedBy(ReplicaCommand.Remove remove, Move move) {
+    private static boolean isRemovedBy(ReplicaCommand.Remove remove, @Nullable Move move) {
         if (move == null) {
             return false;
         }

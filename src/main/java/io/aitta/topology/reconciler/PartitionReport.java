@@ -10,6 +10,7 @@ import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.topology.Epoch;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state of a partition's group, as reported by its primary. The orchestrator learns about groups only from these
@@ -31,7 +32,7 @@ public record PartitionReport(
         boolean serving,
         boolean transferring,
         boolean settled,
-        NodeId slowedFor,
+        @Nullable NodeId slowedFor,
         LogIndex commit,
         LogIndex last,
         Membership membership,
@@ -44,7 +45,7 @@ public record PartitionReport(
      * @param slowedFor the learner for which writes are throttled; null if there is none
      */
     public static PartitionReport of(
-            PartitionId partition, NodeId primary, Status status, GroupStatus group, NodeId slowedFor) {
+            PartitionId partition, NodeId primary, Status status, GroupStatus group, @Nullable NodeId slowedFor) {
         return new PartitionReport(
                 partition,
                 primary,

@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Transfers primary roles to the preferred replicas: a few at a time. It waits until the preferred replica's node has
@@ -139,7 +140,7 @@ final class PrimaryTransfers {
         return all;
     }
 
-    private Optional<Wanted> target(PartitionInfo partition, NodeId primary, Move move, ReconcileContext now) {
+    private Optional<Wanted> target(PartitionInfo partition, NodeId primary, @Nullable Move move, ReconcileContext now) {
         boolean isUrgent = isLeaving(now.topology(), primary);
         if (move != null && !isUrgent || primary.equals(now.topology().preferredPrimaryOf(partition)) && !isUrgent) {
             return Optional.empty();
@@ -160,7 +161,7 @@ final class PrimaryTransfers {
      * The voter that should be primary: the first in the order of preference that is healthy, is not on a draining
      * node, and is not being moved away. Voters in the table's primary zones and voter zones come first.
      */
-    private static Optional<NodeId> best(PartitionInfo partition, Move move, ReconcileContext now) {
+    private static Optional<NodeId> best(PartitionInfo partition, @Nullable Move move, ReconcileContext now) {
         return partition.voters().stream()
                 .filter(now.times()::isHealthy)
                 .filter(node -> !isLeaving(now.topology(), node))

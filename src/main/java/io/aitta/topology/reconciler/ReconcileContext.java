@@ -4,6 +4,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.DiskCapacity;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The inputs of the reconciler, at one point in time.
@@ -19,7 +20,7 @@ record ReconcileContext(
         PendingCommands commands,
         long nowNanos) {
     /** The last report on a partition; null if there is none, or if the topology knows a primary of a later term. */
-    PartitionReport report(PartitionId partition) {
+    @Nullable PartitionReport report(PartitionId partition) {
         var report = reports.get(partition);
         boolean isOutdated = report != null
                 && topology.partition(partition)

@@ -12,6 +12,7 @@ import org.apache.pekko.remote.RARP$;
 import org.apache.pekko.remote.artery.ArteryTransport;
 import org.apache.pekko.remote.artery.Association;
 import org.apache.pekko.stream.SharedKillSwitch;
+import org.jspecify.annotations.Nullable;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
@@ -89,7 +90,7 @@ public final class ArteryConnections {
     }
 
     /** The kill switch of the stream of ordinary messages; null if that stream is not running. */
-    private static SharedKillSwitch messageStreamOf(Association association) {
+    private static @Nullable SharedKillSwitch messageStreamOf(Association association) {
         var ordinary = streamsOf(association).get(ORDINARY_STREAM);
         return ordinary.isDefined() ? ordinary.get().streamKillSwitch() : null;
     }
@@ -107,7 +108,7 @@ public final class ArteryConnections {
     }
 
     /** @param killSwitch null if the stream is not running */
-    private static void abort(SharedKillSwitch killSwitch) {
+    private static void abort(@Nullable SharedKillSwitch killSwitch) {
         if (killSwitch != null) {
             killSwitch.abort(Association.OutboundStreamStopIdleSignal$.MODULE$);
         }

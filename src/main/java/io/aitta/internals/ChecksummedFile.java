@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import org.h2.store.fs.FileBaseDefault;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,20 +50,20 @@ final class ChecksummedFile extends FileBaseDefault {
 
     // The file positions of the complete chunks that were found when the file was opened. Null once H2 has written its
     // first chunk, which ends the recovery.
-    private volatile Set<Long> wholeChunks = new HashSet<>();
-    private ByteBuffer presentedHeader;
+    private volatile @Nullable Set<Long> wholeChunks = new HashSet<>();
+    private @Nullable ByteBuffer presentedHeader;
     private long newestPosition;
-    private ChunkChecksum.Header newest;
+    private ChunkChecksum.@Nullable Header newest;
 
     /** The highest version of the chunks that were found incomplete. */
     private long newestIncomplete;
 
     /** The chunk that was written since the last fsync; null if there is none. */
-    private ChunkChecksum.Header unsyncedChunk;
+    private ChunkChecksum.@Nullable Header unsyncedChunk;
 
     private long unsyncedPosition;
     private boolean unsynced;
-    private IOException failure;
+    private @Nullable IOException failure;
 
     ChecksummedFile(String name, FileChannel file) {
         this.name = name;
@@ -225,7 +226,7 @@ final class ChecksummedFile extends FileBaseDefault {
         }
     }
 
-    private void endRecovery(ChunkChecksum.Header next) throws IOException {
+    private void endRecovery(ChunkChecksum.@Nullable Header next) throws IOException {
         if (wholeChunks == null) {
             return;
         }

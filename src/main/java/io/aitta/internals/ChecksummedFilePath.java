@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import org.h2.store.fs.FilePath;
 import org.h2.store.fs.FilePathWrapper;
+import org.jspecify.annotations.Nullable;
 
 /**
  * H2's file system {@code sealed:}, which makes synced data survive a power failure: see {@link ChecksummedFile}. It
@@ -43,7 +44,7 @@ public final class ChecksummedFilePath extends FilePathWrapper {
     }
 
     @Override
-    public FilePathWrapper wrap(FilePath base) {
+    public @Nullable FilePathWrapper wrap(@Nullable FilePath base) {
         return base == null ? null : getPath(getPrefix() + encode(base.toString()));
     }
 

@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.zip.CRC32C;
 import org.h2.mvstore.DataUtils;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A checksum for each chunk of an H2 file. H2 writes the changes of one commit as one chunk, and only checks the first
@@ -38,7 +39,7 @@ final class ChunkChecksum {
     }
 
     /** The header at the buffer's position, or null if there is none that can be read. */
-    static Header header(ByteBuffer buffer) {
+    static @Nullable Header header(ByteBuffer buffer) {
         String text = headerText(buffer);
         if (text == null) {
             return null;
@@ -95,7 +96,7 @@ final class ChunkChecksum {
      *
      * @return null if neither copy of the header can be read
      */
-    static ByteBuffer fileHeaderNaming(byte[] twoBlocks, Header newest, long block) {
+    static @Nullable ByteBuffer fileHeaderNaming(byte[] twoBlocks, Header newest, long block) {
         Map<String, String> map = fileHeader(twoBlocks);
         if (map == null) {
             return null;
@@ -113,7 +114,7 @@ final class ChunkChecksum {
     }
 
     /** The newer of the two copies of the file's header; null if neither is intact. */
-    static Map<String, String> fileHeader(byte[] twoBlocks) {
+    static @Nullable Map<String, String> fileHeader(byte[] twoBlocks) {
         Map<String, String> first = wholeFileHeader(Arrays.copyOfRange(twoBlocks, 0, BLOCK));
         Map<String, String> second = wholeFileHeader(Arrays.copyOfRange(twoBlocks, BLOCK, 2 * BLOCK));
         if (first == null || second == null) {
@@ -127,7 +128,7 @@ final class ChunkChecksum {
         return Long.parseLong(fileHeader.getOrDefault("version", "0"), 16);
     }
 
-    private static Map<String, String> wholeFileHeader(byte[] block) {
+    private static @Nullable Map<String, String> wholeFileHeader(byte[] block) {
         String text = new String(block, StandardCharsets.ISO_8859_1).trim();
         int at = text.lastIndexOf(FLETCHER);
         if (at < 0) {
@@ -154,7 +155,7 @@ final class ChunkChecksum {
         return map;
     }
 
-    private static String headerText(ByteBuffer buffer) {
+    private static @Nullable String headerText(ByteBuffer buffer) {
         if (!startsChunk(buffer)) {
             return null;
         }

@@ -17,6 +17,7 @@ import java.sql.Statement;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.h2.api.ErrorCode;
+import org.jspecify.annotations.Nullable;
 import slick.jdbc.H2Profile$;
 import slick.jdbc.JdbcProfile;
 
@@ -43,7 +44,7 @@ final class H2Database implements SqlDatabase {
      * The database's engine, which {@link #abandon} shuts down; null until the first {@link #open}. It is kept
      * here because a failed connection no longer exposes its database.
      */
-    private H2Engine engine;
+    private @Nullable H2Engine engine;
 
     H2Database(JournalSettings settings) {
         this(settings, "");
@@ -233,7 +234,7 @@ final class H2Database implements SqlDatabase {
                 "the journal file " + filePath(NAME) + " cannot be opened: " + JournalException.rootMessage(e), e);
     }
 
-    private JournalException corrupt(String how, SQLException cause) {
+    private JournalException corrupt(String how, @Nullable SQLException cause) {
         var evidence = new CorruptDataException(filePath(NAME) + ": " + how);
         evidence.initCause(cause);
         return JournalException.corrupt("the journal file " + filePath(NAME), how, evidence);

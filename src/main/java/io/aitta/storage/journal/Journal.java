@@ -24,6 +24,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.ActorSystem;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A node's journal: the binlogs of all its replicas. It is opened before the ActorSystem starts, and closed after the
@@ -50,12 +51,12 @@ public final class Journal implements AutoCloseable {
     private final Binlogs binlogs = new Binlogs(this);
     private final Closer opened;
     /** Null if all binlogs are in SQL. */
-    private final SegmentJournal segments;
+    private final @Nullable SegmentJournal segments;
 
     private final SqlJournal sql;
     private final JournalReaders readers;
 
-    private Journal(Closer opened, SegmentJournal segments, SqlJournal sql, JournalReaders readers) {
+    private Journal(Closer opened, @Nullable SegmentJournal segments, SqlJournal sql, JournalReaders readers) {
         this.opened = opened;
         this.segments = segments;
         this.sql = sql;

@@ -3,6 +3,7 @@ package io.aitta.storage.journal;
 import com.google.common.base.Throwables;
 import io.aitta.config.DataDirectory;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A request to the journal has failed: its file is corrupt or in use, its disk or database fails, or its queue is full.
@@ -12,7 +13,7 @@ import java.nio.file.Path;
 public final class JournalException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    public JournalException(String message, Throwable cause) {
+    public JournalException(String message, @Nullable Throwable cause) {
         super(message, cause);
     }
 

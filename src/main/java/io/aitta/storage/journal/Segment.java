@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.ObjLongConsumer;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -88,9 +89,9 @@ final class Segment implements Closeable {
      * The open segment file; null once the segment has an index file. Each read then opens the file again, so that old
      * segments need no file descriptors.
      */
-    private volatile FileChannel file;
+    private volatile @Nullable FileChannel file;
 
-    private volatile SegmentIndexFile indexFile;
+    private volatile @Nullable SegmentIndexFile indexFile;
 
     /** The offset in the file at which the last durable frame ends. */
     private volatile int length = HEADER_BYTES;
@@ -101,7 +102,7 @@ final class Segment implements Closeable {
     /** The total size of this segment's live records: those that the {@link SegmentIndex} refers to. */
     int liveBytes;
 
-    private Segment(Disk disk, Path path, FileChannel file, ByteBuffer header) throws IOException {
+    private Segment(Disk disk, Path path, @Nullable FileChannel file, ByteBuffer header) throws IOException {
         this.disk = disk;
         this.path = path;
         this.file = file;
@@ -174,7 +175,7 @@ final class Segment implements Closeable {
     }
 
     /** The segment's index file; null if it has none yet. */
-    SegmentIndexFile indexFile() {
+    @Nullable SegmentIndexFile indexFile() {
         return indexFile;
     }
 

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,9 +38,9 @@ final class SegmentCleaner {
      * The segment that is being rewritten; null if there is none. {@link #locations} has the records that were live
      * when the rewrite started, and {@link #next} is the index of the next one to copy.
      */
-    private Segment source;
+    private @Nullable Segment source;
 
-    private long[] locations;
+    private long @Nullable [] locations;
     private int next;
 
     SegmentCleaner(SegmentLog log, JournalSettings settings, Corruption corruption) {

@@ -14,6 +14,7 @@ import java.util.TreeMap;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the live records of a {@link SegmentLog}. The events of a binlog are kept as <em>runs</em> of consecutive
@@ -39,7 +40,7 @@ final class SegmentIndex {
      * @param position the position of the first event among the locations in the segment's index file
      * @param locations the events' locations; null if they must be read from that file
      */
-    record Slice(int slot, long first, int count, int position, long[] locations) {}
+    record Slice(int slot, long first, int count, int position, long @Nullable [] locations) {}
 
     /** Counts the live bytes of each segment. */
     interface LiveBytes {
@@ -58,9 +59,9 @@ final class SegmentIndex {
          */
         int position;
 
-        long[] locations;
+        long @Nullable [] locations;
 
-        Run(int slot, long first, int count, int position, long[] locations) {
+        Run(int slot, long first, int count, int position, long @Nullable [] locations) {
             this.slot = slot;
             this.first = first;
             this.count = count;

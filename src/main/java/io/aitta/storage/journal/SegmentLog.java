@@ -31,6 +31,7 @@ import java.util.concurrent.FutureTask;
 import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -223,7 +224,7 @@ final class SegmentLog implements BinlogReader {
      * @param summary null if the segment has no valid index file
      * @return whether the index has the segment's records now; otherwise the caller must scan the segment
      */
-    private boolean add(long number, SegmentIndexFile.Summary summary, boolean isWritable) throws IOException {
+    private boolean add(long number, SegmentIndexFile.@Nullable Summary summary, boolean isWritable) throws IOException {
         var indexed = summary == null ? Optional.<Segment>empty() : Segment.of(disk, pathOf(number), number, summary);
         active = indexed.isPresent() ? indexed.get() : Segment.open(disk, pathOf(number), number, isWritable);
         bySlot.put(slotOf(number), active);

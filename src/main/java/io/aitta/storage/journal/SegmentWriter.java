@@ -15,6 +15,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,9 +51,9 @@ final class SegmentWriter implements AutoCloseable {
     private final Runnable wake = () -> LockSupport.unpark(thread);
     private volatile boolean closing;
     /** The {@link System#nanoTime} at which the work in progress started; null if the writer is idle. */
-    private volatile Long busySinceNanos;
+    private volatile @Nullable Long busySinceNanos;
     /** The error that keeps the log from being written until it is repaired; null while the log can be written. */
-    private volatile Throwable failure;
+    private volatile @Nullable Throwable failure;
 
     private long repairAtNanos;
 

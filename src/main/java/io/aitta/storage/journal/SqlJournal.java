@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import scala.Option;
@@ -60,7 +61,7 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
     private volatile boolean closing;
     private volatile boolean isUntidy;
     /** The Slick database; null until a plugin needs it, because Slick takes long to load. */
-    private JdbcBackend.JdbcDatabaseDef slick;
+    private JdbcBackend.@Nullable JdbcDatabaseDef slick;
 
     SqlJournal(SqlDatabase database, JournalSettings settings, JournalMetrics metrics, Corruption corruption)
             throws SQLException {

@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,12 +45,12 @@ final class SqlSource implements AutoCloseable {
     private final Corruption corruption;
     private final Semaphore permit = new Semaphore(1, true);
     /** The {@link System#nanoTime} at which the call in progress started; null if there is none. */
-    private volatile Long busySinceNanos;
+    private volatile @Nullable Long busySinceNanos;
     /** The error because of which the database is not open; null while it is open. */
-    private volatile Throwable failure;
+    private volatile @Nullable Throwable failure;
 
     /** Null while the database is not open. */
-    private volatile Connection connection;
+    private volatile @Nullable Connection connection;
 
     private volatile boolean isClosed;
     /** The {@link System#nanoTime} from which a failed database may be opened again. Guarded by {@link #permit}. */
@@ -173,7 +174,7 @@ final class SqlSource implements AutoCloseable {
             return Reflection.newProxy(type, (self, method, arguments) -> invoke(target, method, arguments));
         }
 
-        private Object invoke(Object target, Method method, Object[] arguments) throws SQLException {
+        private @Nullable Object invoke(Object target, Method method, Object[] arguments) throws SQLException {
             boolean isClose = method.getName().equals("close");
             if (isReturned) {
                 if (isClose) {

@@ -6,6 +6,7 @@ import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
 import java.util.PriorityQueue;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 
 /**
@@ -30,7 +31,7 @@ final class BucketScan {
     private boolean isPositioned;
 
     /** @param after the row key after which to continue; null to start at the beginning */
-    BucketScan(RowSnapshot rows, byte type, Selection selection, byte[] after) {
+    BucketScan(RowSnapshot rows, byte type, Selection selection, byte @Nullable [] after) {
         this.rows = rows;
         this.type = type;
         var owned = SlotRanges.of(rows.applyState());

@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiPredicate;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
@@ -188,7 +189,7 @@ class CachedRows {
         }
     }
 
-    private static CleanRow clean(byte[] row, long epoch) {
+    private static @Nullable CleanRow clean(byte[] row, long epoch) {
         return row.length > RowCache.MAX_CLEAN_ROW_BYTES ? null : new CleanRow(row, epoch);
     }
 
@@ -235,7 +236,7 @@ class CachedRows {
      *
      * @return a modifiable list, with null where there is no row. Empty if a write to RocksDB has begun meanwhile
      */
-    final Optional<List<byte[]>> tryGet(List<byte[]> keys) throws RocksDBException {
+    final Optional<List<byte @Nullable []>> tryGet(List<byte[]> keys) throws RocksDBException {
         var at = state;
         var rows = new ArrayList<byte[]>(keys.size());
         var missing = new ArrayList<byte[]>();
@@ -277,7 +278,7 @@ class CachedRows {
         }
     }
 
-    byte[] fetch(int dataId, byte[] key) {
+    byte @Nullable [] fetch(int dataId, byte[] key) {
         return new RocksRows(engine, engine.newest(), dataId).get(key);
     }
 
@@ -285,7 +286,7 @@ class CachedRows {
         var stored = new RocksRows(engine, options, at.active.applyState().getDataId());
         return new RowReader() {
             @Override
-            public byte[] get(byte[] key) {
+            public byte @Nullable [] get(byte[] key) {
                 byte[] row = inMemory(at, key);
                 return row == null ? keep(at, key, stored.get(key)) : orNull(row);
             }
@@ -350,7 +351,7 @@ class CachedRows {
         return !wanted.isEmpty() && wanted.from().length + wanted.to().length <= RowCache.MAX_CLEAN_ROW_BYTES;
     }
 
-    private CleanRanges validRanges(State at, RowCache.Clean cachedOrNull) {
+    private CleanRanges validRanges(State at, RowCache.@Nullable Clean cachedOrNull) {
         return cachedOrNull instanceof CleanRanges ranges && isValidIn(at.generation, ranges)
                 ? ranges
                 : new CleanRanges(at.generation, List.of());
@@ -374,7 +375,7 @@ class CachedRows {
     }
 
     /** As {@link #find}, and counts the hit or miss. */
-    private byte[] inMemory(State at, byte[] key) {
+    private byte @Nullable [] inMemory(State at, byte[] key) {
         byte[] row = find(at, key);
         (row == null ? cache.misses : cache.hits).increment();
         return row;
@@ -384,7 +385,7 @@ class CachedRows {
      * Looks a row up in the heap. Returns {@link RowBatch#TOMBSTONE} if the row is known not to exist, and null if
      * RocksDB must be read to find out.
      */
-    private byte[] find(State at, byte[] key) {
+    private byte @Nullable [] find(State at, byte[] key) {
         byte[] row = at.active.get(key);
         if (row == null) {
             row = at.frozen.get(key);
@@ -396,7 +397,7 @@ class CachedRows {
     }
 
     /** Caches the result of a read from RocksDB, even if the row is missing, and returns that result. */
-    private byte[] keep(State at, byte[] key, byte[] rowOrNull) {
+    private byte @Nullable [] keep(State at, byte[] key, byte @Nullable [] rowOrNull) {
         var clean = clean(rowOrNull == null ? RowBatch.TOMBSTONE : rowOrNull, at.epoch);
         if (clean != null && at.epoch != BYPASS) {
             // The generation is checked under the key's lock, so a later write-back is sure to find this row and
@@ -410,7 +411,7 @@ class CachedRows {
         return state.generation == generation;
     }
 
-    private static byte[] orNull(byte[] row) {
+    private static byte @Nullable [] orNull(byte[] row) {
         return row == RowBatch.TOMBSTONE ? null : row;
     }
 }

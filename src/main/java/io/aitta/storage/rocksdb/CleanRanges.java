@@ -3,6 +3,7 @@ package io.aitta.storage.rocksdb;
 import io.aitta.storage.rocksdb.RowKeys.Range;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The cached ranges of one collection, which are one entry of the {@link RowCache}. Immutable.
@@ -24,7 +25,7 @@ record CleanRanges(long generation, List<CleanRange> ranges) implements RowCache
     }
 
     /** The range in which a visit of the wanted keys begins; null if there is none. */
-    CleanRange atStartOf(Range wanted, boolean reverse) {
+    @Nullable CleanRange atStartOf(Range wanted, boolean reverse) {
         for (var range : ranges) {
             if (range.hasStartOf(wanted, reverse)) {
                 return range;

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 import scala.collection.immutable.TreeMap;
@@ -76,7 +77,7 @@ record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long
     }
 
     /** The dirty row with this key; {@link RowBatch#TOMBSTONE} if it was deleted, and null if it is not dirty. */
-    byte[] get(byte[] key) {
+    byte @Nullable [] get(byte[] key) {
         var row = rows.get(key);
         return row.isEmpty() ? null : visible(row.get());
     }

@@ -15,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.Status;
 import org.slf4j.Logger;
@@ -56,15 +57,15 @@ public final class DiskMonitor implements AutoCloseable {
     private final Thread thread = new Thread(this::run, "aitta-disk-monitor");
     private volatile boolean closing;
     /** The {@link System#nanoTime} at which the current check started; null if no check is in progress. */
-    private volatile Long checkingSinceNanos;
+    private volatile @Nullable Long checkingSinceNanos;
     /** The error message if a disk has less than the minimum free space or cannot be checked; otherwise null. */
-    private volatile String withoutSpace;
+    private volatile @Nullable String withoutSpace;
 
     private volatile Path fullestDirectory;
 
     private volatile DiskSpace space = DiskSpace.ENOUGH;
     /** When free space became sufficient again; null if it is still low or recovered long ago. Monitor thread only. */
-    private Long enoughSinceNanos;
+    private @Nullable Long enoughSinceNanos;
 
     private boolean isNearReserve;
 
@@ -229,7 +230,7 @@ public final class DiskMonitor implements AutoCloseable {
         }
     }
 
-    private String checkSpace() {
+    private @Nullable String checkSpace() {
         var measured = new ArrayList<Measured>();
         for (Path directory : directories) {
             try {

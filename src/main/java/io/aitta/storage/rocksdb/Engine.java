@@ -19,6 +19,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
 import org.rocksdb.CompressionOptions;
@@ -122,7 +123,7 @@ final class Engine {
     private final ReadOptions readOptions = new ReadOptions();
     private final FlushOptions flushOptions = new FlushOptions().setWaitForFlush(true);
     /** The last error of a write or flush; null if there was none, or if {@link #writeProbe} has succeeded since. */
-    private volatile RocksDBException failure;
+    private volatile @Nullable RocksDBException failure;
     /** The number of probe rows written by {@link #writeProbe}. Only one thread calls that method. */
     private volatile long probeWrites;
     /**
@@ -131,7 +132,7 @@ final class Engine {
      */
     private volatile long compactedAt;
     /** The cached result of {@link #filesToRows()}; null until the store has files. */
-    private volatile CompressionRatio filesToRows;
+    private volatile @Nullable CompressionRatio filesToRows;
     /**
      * The sizing that RocksDB's options currently have. Only the thread that calls {@link #sizeCompactionsFor} uses it.
      */
@@ -290,12 +291,12 @@ final class Engine {
         return options;
     }
 
-    byte[] get(byte[] key) throws RocksDBException {
+    byte @Nullable [] get(byte[] key) throws RocksDBException {
         return get(readOptions, key);
     }
 
     /** Null if there is no such row. */
-    byte[] get(ReadOptions options, byte[] key) throws RocksDBException {
+    byte @Nullable [] get(ReadOptions options, byte[] key) throws RocksDBException {
         return db.get(options, key);
     }
 
@@ -305,7 +306,7 @@ final class Engine {
     }
 
     /** The values of keys, all as of one point in time; null where there is none. */
-    List<byte[]> get(List<byte[]> keys) throws RocksDBException {
+    List<byte @Nullable []> get(List<byte[]> keys) throws RocksDBException {
         if (keys.size() <= 1) {
             return keys.isEmpty() ? List.of() : Collections.singletonList(get(keys.get(0)));
         }

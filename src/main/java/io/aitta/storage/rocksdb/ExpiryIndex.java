@@ -9,6 +9,7 @@ import io.aitta.kv.rows.RowReader;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers where the expiry index of each bucket starts. Without this, every search would seek into all buckets, and
@@ -19,7 +20,7 @@ final class ExpiryIndex {
      * For each bucket, a row key before which the bucket's expiry index has no entry; null until the bucket has been
      * read.
      */
-    private final byte[][] lowerBounds = new byte[KeyHash.BUCKETS][];
+    private final byte[] @Nullable [] lowerBounds = new byte[KeyHash.BUCKETS][];
 
     /**
      * The buckets whose lower bound is exact: it is the key of the first entry, or the end of the index if that is
@@ -34,7 +35,7 @@ final class ExpiryIndex {
     private final Object seekLock = new Object();
 
     /** Null unless a seek is in progress. */
-    private Seek seek;
+    private @Nullable Seek seek;
 
     /**
      * A seek in progress. It records concurrent writes to the bucket's expiry index, which the seek's iterator may have
@@ -78,7 +79,7 @@ final class ExpiryIndex {
      * Returns the bucket's lower bound if it is exact, or later than {@code earliestMillis} and therefore irrelevant.
      * Otherwise registers a {@link #seek} and returns null, and the caller must call {@link #findFirst}.
      */
-    private synchronized byte[] boundOrSeek(int bucket, OptionalLong earliestMillis) {
+    private synchronized byte @Nullable [] boundOrSeek(int bucket, OptionalLong earliestMillis) {
         byte[] bound = lowerBounds[bucket];
         if (bound != null && (exact.get(bucket) || !isNotAfter(bound, earliestMillis))) {
             return bound;

@@ -1,6 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.PerfContext;
 import org.rocksdb.PerfLevel;
 
@@ -19,16 +20,16 @@ final class FileReadTimer {
 
     private static final FileReadTimer NOT_SAMPLED = new FileReadTimer(null);
 
-    private final Engine engine;
+    private final @Nullable Engine engine;
 
     /** RocksDB's counters of this thread, which need no closing. Null unless the timer is running. */
-    private PerfContext counters;
+    private @Nullable PerfContext counters;
 
     private PerfLevel levelAtStart;
     private long nanosAtStart;
     private long blocksAtStart;
 
-    private FileReadTimer(Engine engine) {
+    private FileReadTimer(@Nullable Engine engine) {
         this.engine = engine;
     }
 

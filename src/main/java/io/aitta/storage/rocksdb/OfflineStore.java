@@ -23,6 +23,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.Options;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDB;
@@ -50,7 +51,7 @@ public final class OfflineStore {
      */
     public record Replica(
             PartitionId partition,
-            ApplyStateRecord applyState,
+            @Nullable ApplyStateRecord applyState,
             long values,
             long fields,
             long sessions,
@@ -64,7 +65,7 @@ public final class OfflineStore {
 
     private static final class Counts {
         final PartitionId partition;
-        ApplyStateRecord applyState;
+        @Nullable ApplyStateRecord applyState;
         final long[] kinds = new long[RowLayout.ORDERED + 1];
         /**
          * The number of separate collection rows that the replica should have, according to the headers of its keys.

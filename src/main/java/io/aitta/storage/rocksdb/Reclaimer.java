@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.CompactRangeOptions;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
@@ -22,7 +23,7 @@ import org.slf4j.LoggerFactory;
 final class Reclaimer {
     private static final Logger log = LoggerFactory.getLogger(Reclaimer.class);
 
-    private record KeyRange(byte[] from, byte[] to) {}
+    private record KeyRange(byte @Nullable [] from, byte @Nullable [] to) {}
 
     private final RocksDB db;
     private final CompactRangeOptions options = new CompactRangeOptions()

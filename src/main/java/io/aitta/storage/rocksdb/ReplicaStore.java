@@ -13,6 +13,7 @@ import io.aitta.raft.Membership;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The applied state of one replica. One thread applies entries and installs snapshots. Any thread may read and open
@@ -160,7 +161,7 @@ public interface ReplicaStore {
          */
         Page scan(
                 Selection selection,
-                ByteString after,
+                @Nullable ByteString after,
                 Predicate<ByteString> wanted,
                 int maxRows,
                 int maxBytes,
@@ -177,7 +178,7 @@ public interface ReplicaStore {
          * @param maxRows at least 1
          * @param maxBytes approximate maximum size; at least one row is returned, however large
          */
-        default Page everything(ByteString after, int maxRows, int maxBytes) {
+        default Page everything(@Nullable ByteString after, int maxRows, int maxBytes) {
             return everything(Selection.of(KeySpan.ALL), after, maxRows, maxBytes);
         }
 
@@ -185,7 +186,7 @@ public interface ReplicaStore {
          * Like {@link #everything(ByteString, int, int)}, for the keys of a selection, which must not be ordered. Slots
          * that the replica does not own are left out.
          */
-        Page everything(Selection selection, ByteString after, int maxRows, int maxBytes);
+        Page everything(Selection selection, @Nullable ByteString after, int maxRows, int maxBytes);
 
         /**
          * Reads all rows, of every kind, in key order, for a snapshot transfer. Must not be mixed with the other
@@ -195,7 +196,7 @@ public interface ReplicaStore {
          *     chunk. The same argument gives the same chunk again, so that an interrupted transfer can continue
          * @param maxBytes approximate maximum size; at least one row is returned, however large
          */
-        Chunk next(byte[] afterRow, int maxBytes);
+        Chunk next(byte @Nullable [] afterRow, int maxBytes);
 
         /**
          * Adds the next rows to a digest, about {@code maxBytes} of them. Must not be mixed with the other methods.
@@ -212,7 +213,7 @@ public interface ReplicaStore {
      * @param field null for the row of the key itself. Otherwise the stored name of a row of the key's collection or
      *     chunked string, and {@code value} has that row's value
      */
-    record Row(ByteString key, ByteString field, Value value) {
+    record Row(ByteString key, @Nullable ByteString field, Value value) {
         public Row(ByteString key, Value value) {
             this(key, null, value);
         }
@@ -227,7 +228,7 @@ public interface ReplicaStore {
      * @param next the {@code after} of the next page; null if no rows follow. A page without rows may have a
      *     {@code next}, because one call skips and reads a limited number of rows
      */
-    record Page(List<Row> rows, ByteString next) {}
+    record Page(List<Row> rows, @Nullable ByteString next) {}
 
     /**
      * @param expiring how many of the keys have a time to live
@@ -258,7 +259,7 @@ public interface ReplicaStore {
      * @param isLast whether no rows follow
      * @param checksum CRC32C of {@code rows}
      */
-    record Chunk(byte[] rows, byte[] lastRow, boolean isLast, int checksum) {}
+    record Chunk(byte[] rows, byte @Nullable [] lastRow, boolean isLast, int checksum) {}
 
     /** The rows of an incoming snapshot. Readers do not see them before they are installed. */
     interface Staging {

@@ -28,6 +28,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.StampedLock;
 import java.util.function.BiPredicate;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -51,7 +52,7 @@ final class RocksReplica implements ReplicaStore {
     private final RowCache cache;
     private final CachedRows cached;
     private final StampedLock rows = new StampedLock();
-    private final AtomicReference<StagedSnapshot> staging = new AtomicReference<>();
+    private final AtomicReference<@Nullable StagedSnapshot> staging = new AtomicReference<>();
     private volatile ExpiryIndex expiry = new ExpiryIndex();
     private volatile boolean dropped;
 
@@ -79,7 +80,7 @@ final class RocksReplica implements ReplicaStore {
     public RowReader rows() {
         return new RowReader() {
             @Override
-            public byte[] get(byte[] key) {
+            public byte @Nullable [] get(byte[] key) {
                 return cached.newest().get(key);
             }
 
@@ -223,7 +224,7 @@ final class RocksReplica implements ReplicaStore {
         return applyState().toBuilder().setAppliedIndex(index).setAppliedTerm(term);
     }
 
-    private static Optional<StoredValue> decode(byte[] rowOrNull) {
+    private static Optional<StoredValue> decode(byte @Nullable [] rowOrNull) {
         return Optional.ofNullable(rowOrNull).map(row -> Rows.parse(StoredValue.parser(), row));
     }
 
@@ -349,7 +350,7 @@ final class RocksReplica implements ReplicaStore {
         return next;
     }
 
-    private void replaceStaging(StagedSnapshot nextOrNull) {
+    private void replaceStaging(@Nullable StagedSnapshot nextOrNull) {
         Optional.ofNullable(staging.getAndSet(nextOrNull)).ifPresent(Staging::discard);
     }
 

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.Holder;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.ReadTier;
@@ -50,7 +51,7 @@ final class RocksRows implements RowReader {
     }
 
     @Override
-    public byte[] get(byte[] key) {
+    public byte @Nullable [] get(byte[] key) {
         return engine.guard().call("read a row", () -> getAll(List.of(key)).get(0));
     }
 
@@ -59,7 +60,7 @@ final class RocksRows implements RowReader {
      * Called inside the guard. More than one key is allowed only if this reader's options are {@link Engine#newest},
      * because the multi-get ignores snapshots.
      */
-    List<byte[]> getAll(List<byte[]> keys) throws RocksDBException {
+    List<byte @Nullable []> getAll(List<byte[]> keys) throws RocksDBException {
         var rows = new ArrayList<byte[]>(keys.size());
         if (keys.isEmpty()) {
             return rows;

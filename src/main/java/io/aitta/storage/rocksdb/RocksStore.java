@@ -22,6 +22,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -410,7 +411,7 @@ public final class RocksStore implements Store {
         return ByteBuffer.allocate(Integer.BYTES).putInt(number).array();
     }
 
-    private static int toInt(byte[] row) {
+    private static int toInt(byte @Nullable [] row) {
         if (row == null || row.length != Integer.BYTES) {
             throw StoreException.corrupt("a row that should be a number is not");
         }

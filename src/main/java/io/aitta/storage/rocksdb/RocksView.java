@@ -22,6 +22,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 
 /** A point-in-time view of a replica, used for scans and snapshot transfers. */
@@ -40,7 +41,7 @@ final class RocksView implements ReplicaStore.View {
      * The key of the last row that {@link #next} has returned, if the iterator is positioned directly after that row;
      * otherwise null.
      */
-    private byte[] lastRowRead;
+    private byte @Nullable [] lastRowRead;
 
     RocksView(CloseGuard guard, RowSnapshot snapshot, Consumer<RowSnapshot> onClose) {
         this.guard = guard;
@@ -56,7 +57,7 @@ final class RocksView implements ReplicaStore.View {
     @Override
     public ReplicaStore.Page scan(
             Selection selection,
-            ByteString after,
+            @Nullable ByteString after,
             Predicate<ByteString> wanted,
             int maxRows,
             int maxBytes,
@@ -107,7 +108,7 @@ final class RocksView implements ReplicaStore.View {
     }
 
     @Override
-    public ReplicaStore.Page everything(Selection selection, ByteString after, int maxRows, int maxBytes) {
+    public ReplicaStore.Page everything(Selection selection, @Nullable ByteString after, int maxRows, int maxBytes) {
         var span = selection.span();
         var ofFields = new Selection(
                 new KeySpan(FieldKey.boundOf(span.from()), FieldKey.boundOf(span.to())), selection.slots(), false);
@@ -189,7 +190,7 @@ final class RocksView implements ReplicaStore.View {
     }
 
     @Override
-    public ReplicaStore.Chunk next(byte[] afterRow, int maxBytes) {
+    public ReplicaStore.Chunk next(byte @Nullable [] afterRow, int maxBytes) {
         return guard.call("read a snapshot", () -> {
             // Seek only if necessary, because a seek reads the index again and resets RocksDB's readahead.
             if (snapshot.renewIfFilesChanged() || afterRow == null || !Arrays.equals(afterRow, lastRowRead)) {
@@ -238,7 +239,7 @@ final class RocksView implements ReplicaStore.View {
      * Seeks to the first row after a key, or to the replica's first row for null, for an iteration over the rows of all
      * types.
      */
-    private void seekAfter(byte[] rowKeyOrNull) {
+    private void seekAfter(byte @Nullable [] rowKeyOrNull) {
         var slots = SlotRanges.of(applyState());
         byte[] from = rowKeyOrNull == null
                 ? RowLayout.start(slots.firstBucket(), RowLayout.SESSION)

@@ -9,6 +9,7 @@ import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The keys of RocksDB's one key space:
@@ -86,7 +87,7 @@ final class RowKeys {
      * keys are without a data id. The result's lower bound is not the key of any row: it is the collection's prefix
      * ({@link io.aitta.kv.rows.FieldKey}) without the second of its two final zeros.
      */
-    static Range collectionAround(Range keys) {
+    static @Nullable Range collectionAround(Range keys) {
         byte[] first = keys.from();
         if (RowLayout.typeOf(first) != RowLayout.FIELD) {
             return null;

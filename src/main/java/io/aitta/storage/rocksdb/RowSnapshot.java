@@ -6,6 +6,7 @@ import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.DirectSlice;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
@@ -40,7 +41,7 @@ final class RowSnapshot implements AutoCloseable {
      * The RocksDB snapshot that renewed iterators read at; null unless this object is {@linkplain #renewable
      * renewable}.
      */
-    private final Snapshot sequence;
+    private final @Nullable Snapshot sequence;
 
     private RocksIterator rows;
     /** RocksDB's number for the set of files and memtables when the iterator was last renewed. */
@@ -51,7 +52,7 @@ final class RowSnapshot implements AutoCloseable {
      */
     private boolean keepsFiles;
 
-    private byte[] key;
+    private byte @Nullable [] key;
     private boolean closed;
 
     RowSnapshot(Engine engine, PartitionId partition, boolean fillsCache) throws RocksDBException {
@@ -68,7 +69,7 @@ final class RowSnapshot implements AutoCloseable {
         return snapshot;
     }
 
-    private RowSnapshot(Engine engine, PartitionId partition, boolean fillsCache, Snapshot sequence)
+    private RowSnapshot(Engine engine, PartitionId partition, boolean fillsCache, @Nullable Snapshot sequence)
             throws RocksDBException {
         this.engine = engine;
         this.sequence = sequence;

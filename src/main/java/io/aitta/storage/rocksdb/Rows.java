@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -53,7 +54,7 @@ final class Rows {
         return new ReplicaStore.Chunk(bytes, lastKeyOf(rows), isLast, checksum(bytes));
     }
 
-    private static byte[] lastKeyOf(List<SnapshotRow> rows) {
+    private static byte @Nullable [] lastKeyOf(List<SnapshotRow> rows) {
         return rows.isEmpty() ? null : rows.get(rows.size() - 1).getKey().toByteArray();
     }
 

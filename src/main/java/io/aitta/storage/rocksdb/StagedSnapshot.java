@@ -5,6 +5,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -56,7 +57,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     private long bytes;
     private int files;
     /** The file that is being written; null before the first file, and between an ingestion and the next row. */
-    private IncomingFile file;
+    private @Nullable IncomingFile file;
 
     StagedSnapshot(Engine engine, RocksReplica replica, int dataId, Sizes sizes) {
         this.engine = engine;

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.config.CborMessage;
 import io.aitta.kv.Operations;
 import io.aitta.storage.rocksdb.ContentDigest;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The digest of a replica's content, or the reason why there is none.
@@ -13,7 +14,7 @@ import io.aitta.storage.rocksdb.ContentDigest;
  * @param content null unless {@code state} is DONE
  * @param message the error, if {@code state} is FAILED
  */
-public record Digest(State state, long index, long term, ContentDigest.Content content, String message)
+public record Digest(State state, long index, long term, ContentDigest.@Nullable Content content, String message)
         implements CborMessage {
     public enum State {
         /** The replica has not applied the comparison's {@link Digest#marker} yet. */

@@ -27,6 +27,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Computes digests of this node's replicas, to compare them with those of other nodes. Each replica is read as it was
@@ -70,7 +71,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         long askedNanos = begunNanos;
         Runnable stopWaiting = () -> {};
         /** The snapshot to read; null before the marker was applied, and after reading. */
-        ReplicaStore.View snapshot;
+        ReplicaStore.@Nullable View snapshot;
 
         volatile Digest now = new Digest(State.WAITING, 0, 0, null, "");
 

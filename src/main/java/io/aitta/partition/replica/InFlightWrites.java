@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes that are in the binlog and not committed yet, by log index. Holds their outcomes until then, and ensures that
@@ -155,7 +156,7 @@ public final class InFlightWrites {
     }
 
     /** @return null if the write was too fast to report */
-    private WriteStages stages(Batch batch) {
+    private @Nullable WriteStages stages(Batch batch) {
         if (batch.writes().isEmpty()) {
             return null;
         }

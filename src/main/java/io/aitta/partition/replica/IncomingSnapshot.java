@@ -13,6 +13,7 @@ import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the snapshot that this replica fetches when it lags too far behind. It has three states: idle, fetching from
@@ -25,8 +26,8 @@ final class IncomingSnapshot {
     private final SnapshotLimits limits;
     private final ReplicaMetrics metrics;
     private final LocalReplica local;
-    private SnapshotFetcher.Snapshot snapshot;
-    private ActorRef<SnapshotFetcher.Command> fetch;
+    private SnapshotFetcher.@Nullable Snapshot snapshot;
+    private @Nullable ActorRef<SnapshotFetcher.Command> fetch;
     private Optional<NodeId> fetchingFrom = Optional.empty();
 
     IncomingSnapshot(ActorContext<ReplicaLog.Command> context, ReplicaContext replicaContext, LocalReplica local) {

@@ -58,6 +58,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The shared state of one replica on this node. The replica's actors write it, and any thread may read it. With it, a
@@ -129,7 +130,7 @@ public final class LocalReplica {
 
     volatile ActorRef<ReplicaLog.Command> log;
     /** The Raft status after the last step. Null while the binlog is being replayed, or after the binlog has failed. */
-    private volatile Status status;
+    private volatile @Nullable Status status;
     /**
      * When the lease began: the send time, by {@link #nowNanos}, of the message that a majority has acknowledged. If
      * the machine has been suspended since then, the lease is invalid.
@@ -161,7 +162,7 @@ public final class LocalReplica {
     private final List<Runnable> progressListeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<Entry>> appliedListeners = new CopyOnWriteArrayList<>();
     /** The progress of the incoming snapshot; null while no snapshot is being fetched. */
-    volatile SnapshotProgress snapshotProgress;
+    volatile @Nullable SnapshotProgress snapshotProgress;
     /** Whether the primary has offered a snapshot instead of entries, and nothing was applied or installed since. */
     volatile boolean awaitsSnapshot;
     /** Slows down writes so that a learner can catch up, when the orchestrator asks for that. */
@@ -212,7 +213,7 @@ public final class LocalReplica {
         return log;
     }
 
-    public void setSnapshotProgress(SnapshotProgress snapshotProgress) {
+    public void setSnapshotProgress(@Nullable SnapshotProgress snapshotProgress) {
         this.snapshotProgress = snapshotProgress;
     }
 
@@ -302,7 +303,7 @@ public final class LocalReplica {
         return isStarting;
     }
 
-    void publish(Status newStatus) {
+    void publish(@Nullable Status newStatus) {
         if (isStarting) {
             isStarting = false;
         }
@@ -325,12 +326,12 @@ public final class LocalReplica {
         return isInGroup(status) && !awaitsSnapshot && stalls.stall().isEmpty();
     }
 
-    private static boolean isInGroup(Status now) {
+    private static boolean isInGroup(@Nullable Status now) {
         return now != null && now.primary().isPresent() && now.quorumReachable();
     }
 
     /** Whether a replica with this status may serve strong reads. */
-    private boolean isLeased(Status now) {
+    private boolean isLeased(@Nullable Status now) {
         return now != null && !isSplitting && !clock.hasJumpedSince(leasedSinceNanos) && now.mayRead(clock.nanos());
     }
 
@@ -624,7 +625,7 @@ public final class LocalReplica {
         final boolean isLease;
         private final BooleanSupplier holds;
         /** The result of {@link #recheck}; null if that was not called. */
-        private Boolean hasHeld;
+        private @Nullable Boolean hasHeld;
 
         Permission(boolean isLease, BooleanSupplier holds) {
             this.isLease = isLease;

@@ -34,6 +34,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** The replicas that live on this node. Thread-safe. */
 public final class LocalReplicas {
@@ -85,7 +86,7 @@ public final class LocalReplicas {
     private final Corruption corruption = new Corruption();
 
     /** When corrupt data was found on this node, in monotonic nanoseconds of {@link #clock}; null if none was found. */
-    volatile Long corruptSinceNanos;
+    volatile @Nullable Long corruptSinceNanos;
 
     private volatile boolean suspended;
 
@@ -307,7 +308,7 @@ public final class LocalReplicas {
     }
 
     /** Null if the partition has no replica here. */
-    public LocalReplica get(PartitionId id) {
+    public @Nullable LocalReplica get(PartitionId id) {
         return replicas.get(id);
     }
 

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,7 +54,7 @@ class Proposer {
      * @param outcomes the outcomes of the operations that were evaluated, which are a prefix of the write's operations
      */
     record Evaluated(Replica.Write write, long sinceNanos, List<byte[]> outcomes) {
-        void respond(long index, WriteStages stages) {
+        void respond(long index, @Nullable WriteStages stages) {
             write.replyTo().tell(new Replica.Written(write.correlation(), index, outcomes, stages));
         }
     }
@@ -65,7 +66,7 @@ class Proposer {
      * @param rest the writes that were not evaluated, because they did not fit into the entry
      * @param expiredKeys the number of expired keys that the entry removes
      */
-    record Proposal(byte[] entry, List<Evaluated> writes, List<Replica.Write> rest, int expiredKeys) {}
+    record Proposal(byte @Nullable [] entry, List<Evaluated> writes, List<Replica.Write> rest, int expiredKeys) {}
 
     private record Poll(NodeId node, Replica.Write write) {}
 
@@ -75,9 +76,9 @@ class Proposer {
     private final TimeLimit timeLimit;
 
     /** Null unless this replica is the primary and has evaluated writes in {@link #term}. */
-    private Evaluator evaluator;
+    private @Nullable Evaluator evaluator;
 
-    private Term term;
+    private @Nullable Term term;
 
     /**
      * The parked polls, by lane id. A lane polls the primary for the results of its blocked clients, and gets a

@@ -38,6 +38,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The entry point of one replica, an entity of Cluster Sharding. Its child {@link ReplicaLog} has the binlog and the
@@ -110,7 +111,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      */
     public record Write(
             long correlation,
-            SessionStamp stamp,
+            @Nullable SessionStamp stamp,
             boolean fast,
             long sinceNanos,
             long deadlineNanos,
@@ -122,7 +123,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         /** A batch whose operations are never deferred. */
         public Write(
                 long correlation,
-                SessionStamp stamp,
+                @Nullable SessionStamp stamp,
                 boolean fast,
                 long sinceNanos,
                 long deadlineNanos,
@@ -211,7 +212,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      *
      * @param stages how long each stage of the entry took, for slow writes; otherwise null
      */
-    public record Written(long correlation, long index, List<byte[]> outcomes, WriteStages stages)
+    public record Written(long correlation, long index, List<byte[]> outcomes, @Nullable WriteStages stages)
             implements Response {}
 
     /**

@@ -54,6 +54,7 @@ import org.apache.pekko.persistence.typed.javadsl.Effect;
 import org.apache.pekko.persistence.typed.javadsl.EventHandler;
 import org.apache.pekko.persistence.typed.javadsl.EventSourcedBehavior;
 import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The binlog of one replica and its part in the replication protocol. The command handler calls {@code decide} of
@@ -137,7 +138,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
      * @param step the remaining work of the {@link RaftNode} step that installed the snapshot
      * @param failure null if the snapshot is durable
      */
-    private record SnapshotFlushed(Ready step, Throwable failure) implements Command {}
+    private record SnapshotFlushed(Ready step, @Nullable Throwable failure) implements Command {}
 
     /**
      * The startup and snapshot phases of this actor. In every phase except RUNNING, it stashes all commands but the one
@@ -178,11 +179,11 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     private Phase phase = Phase.RECOVERING;
 
     // These are null while RECOVERING.
-    private RaftNode raft;
+    private @Nullable RaftNode raft;
     private StatusPublisher publisher;
 
     /** Reads entries from the journal; null until the binlog has been replayed. */
-    private BinlogHistory history;
+    private @Nullable BinlogHistory history;
 
     private long timerAt = Long.MAX_VALUE;
 

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Tracks how fresh a replica is, using only this node's monotonic clock. Suppose that a request was sent at time t and
  * the primary responded with log index i. Then everything committed before t is at or below i, so a replica that has
@@ -11,16 +13,16 @@ package io.aitta.partition.replica;
  */
 final class StalenessTracker {
     private record Evidence(long index, long sentNanos) {
-        boolean isNewerThan(Evidence other) {
+        boolean isNewerThan(@Nullable Evidence other) {
             return other == null || sentNanos - other.sentNanos > 0;
         }
     }
 
     /** The evidence that the replica has reached, will reach next, and received last. Each may be null. */
-    private Evidence reached;
+    private @Nullable Evidence reached;
 
-    private Evidence awaited;
-    private Evidence newest;
+    private @Nullable Evidence awaited;
+    private @Nullable Evidence newest;
 
     /**
      * @param index everything that was committed before the request was sent is at or below this index

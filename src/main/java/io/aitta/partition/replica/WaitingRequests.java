@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The requests that wait at a {@link Replica}: for the binlog, a lease, or a primary. It collects the writes that arrive while
@@ -47,7 +48,7 @@ final class WaitingRequests {
     private final QueueMemory.Account writeMemory;
     private final ReadQueue reads;
     /** The batch that is being written to the binlog; null if there is none. */
-    private List<Write> proposing;
+    private @Nullable List<Write> proposing;
     /** The number of batches that were sent to the current {@link ReplicaLog} actor. */
     private long proposed;
 

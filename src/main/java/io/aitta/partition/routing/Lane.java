@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * This node's writes to one partition, in order and exactly once. A lane has one batch in flight, and collects the next
@@ -99,7 +100,7 @@ final class Lane {
          * Why the outcome of an attempt to write this batch is unknown; null if no attempt has ended that way. Once
          * this is set, the batch is <em>in doubt</em>: it may have taken effect, even if a later attempt is rejected.
          */
-        String unknownReason;
+        @Nullable String unknownReason;
 
         /** Whether one of the writes has a script, which may keep the primary busy beyond the deadlines. */
         boolean hasScript;
@@ -117,7 +118,7 @@ final class Lane {
         boolean mayBeFollowed = true;
 
         /** The primary's response, kept until all earlier batches have their outcomes too. Null until it arrives. */
-        List<WriteReply> outcomes;
+        @Nullable List<WriteReply> outcomes;
 
         /**
          * Whether the batch uses {@code Acknowledgement.FAST}. Such a batch is never sent again: the prefix that was
@@ -138,7 +139,7 @@ final class Lane {
     /**
      * The hash slots whose writes go to this lane. Null until the parent partition's lane hands them over in a split.
      */
-    SlotRange slots;
+    @Nullable SlotRange slots;
 
     private final TableLanes table;
     private final ArrayDeque<QueuedWrite> queue = new ArrayDeque<>();
@@ -264,7 +265,7 @@ final class Lane {
     /**
      * Takes the next batch from the queue, skipping connections that wait for rows. Null if there is nothing to send.
      */
-    private Batch nextBatch() {
+    private @Nullable Batch nextBatch() {
         if (batches.isEmpty() && table.followSplits(this)) {
             redistribute();
         }

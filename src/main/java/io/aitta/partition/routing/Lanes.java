@@ -20,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The entry point for all writes from this node to the primaries. It keeps a {@link Lane} for each partition.
@@ -35,13 +36,13 @@ final class Lanes {
      */
     record Attempt(
             PartitionId partition,
-            SessionStamp stamp,
+            @Nullable SessionStamp stamp,
             boolean fast,
             List<byte[]> operations,
             List<Integer> tags,
             long deadlineNanos) {
         /** An attempt whose operations are never deferred. */
-        Attempt(PartitionId partition, SessionStamp stamp, boolean fast, List<byte[]> operations, long deadlineNanos) {
+        Attempt(PartitionId partition, @Nullable SessionStamp stamp, boolean fast, List<byte[]> operations, long deadlineNanos) {
             this(partition, stamp, fast, operations, List.of(), deadlineNanos);
         }
     }

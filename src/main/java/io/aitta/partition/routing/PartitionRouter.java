@@ -40,6 +40,7 @@ import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -102,7 +103,7 @@ public final class PartitionRouter implements PartitionAccess {
      */
     private final AtomicBoolean isSweepScheduled = new AtomicBoolean(true);
     /** The router's actor, to which replicas send their responses. Null until {@link #setResponseHandler} is called. */
-    private volatile Requester.Local responses;
+    private volatile Requester.@Nullable Local responses;
 
     public PartitionRouter(
             NodeId self,
@@ -505,7 +506,7 @@ public final class PartitionRouter implements PartitionAccess {
      *
      * @param request null if the request has already been completed, for example at its deadline
      */
-    private void onFailure(PendingRequest request, WriteReply response) {
+    private void onFailure(@Nullable PendingRequest request, WriteReply response) {
         if (request instanceof PendingRequest.KeyRead merged
                 && !merged.members.isEmpty()
                 && response instanceof Rejection rejection

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A request that {@link PartitionRouter} has sent to a replica and waits for. Once it is sent, only the router's actor
@@ -30,7 +31,7 @@ abstract class PendingRequest {
     /** When the request began, on the monotonic clock. A response from the primary includes all earlier commits. */
     final long begunNanos;
     /** The node that the request was last sent to. If that node fails, the request or its response may be lost. */
-    volatile NodeId sentTo;
+    volatile @Nullable NodeId sentTo;
 
     PendingRequest(PartitionId partition, long begunNanos, long deadlineNanos) {
         this.partition = partition;

@@ -7,6 +7,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Waiting;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A blocking command, such as BLPOP, in a {@link Lane}: a <em>waiter</em>. It passes through the lane's queue to
@@ -77,7 +78,7 @@ final class QueuedWait extends QueuedWrite {
      * The waiters of the lane that has sent this command to its primary. Null whenever no primary can have the command:
      * before it is sent, after an attempt that is known to have left no registration, and after the wait has ended.
      */
-    LaneWaiters home;
+    @Nullable LaneWaiters home;
 
     private State state = State.QUEUED;
     private Intent intent = Intent.WAIT;
@@ -86,7 +87,7 @@ final class QueuedWait extends QueuedWrite {
      * The primary's result, kept so that its elements can be put back if the caller abandons it later. Null before the
      * result arrives, and after the put-back.
      */
-    private WriteReply.Done result;
+    private WriteReply.@Nullable Done result;
 
     /**
      * The {@code Wait.delivered_below} with which this waiter was last sent. The response "waiting" shows that the

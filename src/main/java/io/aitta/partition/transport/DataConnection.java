@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -91,7 +92,7 @@ final class DataConnection {
     private final SendQueues.Account sent;
 
     /** Null while there is no connection. Written under the lock. */
-    private volatile Wire wire;
+    private volatile @Nullable Wire wire;
 
     private volatile boolean isClosed;
 
@@ -221,7 +222,7 @@ final class DataConnection {
     }
 
     /** Closes the given connection, unless it is null or is no longer the current one. */
-    private void lose(Wire lost) {
+    private void lose(@Nullable Wire lost) {
         if (lost != null) {
             drop(lost);
         }
@@ -240,7 +241,7 @@ final class DataConnection {
      * @param expected the connection to close, or null to drop the messages that wait while there is no connection
      * @return false if {@code expected} is not the current connection; nothing is done then
      */
-    private boolean drop(Wire expected) {
+    private boolean drop(@Nullable Wire expected) {
         synchronized (this) {
             if (wire != expected) {
                 return false;
@@ -327,7 +328,7 @@ final class DataConnection {
      * The next message to write; null if there is none, or if {@code to} is no longer the current connection. A message
      * stays in the queue, and counts against the memory limits, until it has been written.
      */
-    private synchronized Queued peek(Wire to) {
+    private synchronized @Nullable Queued peek(Wire to) {
         return wire == to ? queue.peek() : null;
     }
 

@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The time that decides when keys expire on this node. Also detects whether the machine was suspended. Thread-safe.
@@ -69,7 +70,7 @@ public final class NodeClock {
      * This node's offset (wall clock minus monotonic clock, in milliseconds) before the last jump. It stands in for
      * another node's clock until two are known. Null if there was no jump, or if this node is alone.
      */
-    private Long beforeJump;
+    private @Nullable Long beforeJump;
     /** The lowest and the highest offset, in milliseconds, that the other nodes' clocks allow for this node. */
     private volatile long least = Long.MIN_VALUE;
 

@@ -22,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,7 +41,7 @@ final class OutboundConnection {
     private static final long WARN_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** @param batch null in {@link #HEARTBEAT}, the marker that makes the thread send a heartbeat at once */
-    private record Queued(MessageBatch batch, long bytes) {}
+    private record Queued(@Nullable MessageBatch batch, long bytes) {}
 
     private static final Queued HEARTBEAT = new Queued(null, 0);
 
@@ -49,7 +50,7 @@ final class OutboundConnection {
      *
      * @param source the local address to connect from; null means any
      */
-    record Dialer(InetSocketAddress source, Optional<NodeTls> tls, HealthMonitor health, IntSupplier clusterVersion) {}
+    record Dialer(@Nullable InetSocketAddress source, Optional<NodeTls> tls, HealthMonitor health, IntSupplier clusterVersion) {}
 
     final String host;
     final int port;
@@ -60,11 +61,11 @@ final class OutboundConnection {
     private final SendQueues.Account memory;
     private final AtomicBoolean isHeartbeatQueued = new AtomicBoolean();
     private final Thread thread;
-    private volatile Socket socket;
+    private volatile @Nullable Socket socket;
     private volatile boolean isClosed;
     private volatile boolean isOverflowing;
     /** When the other node accepted the greeting; null while there is no connection. */
-    private volatile Long openSinceNanos;
+    private volatile @Nullable Long openSinceNanos;
 
     // Used only by the thread.
     private long lastWorkedNanos = System.nanoTime();
@@ -202,7 +203,7 @@ final class OutboundConnection {
         }
     }
 
-    private Queued dequeued(Queued next) {
+    private @Nullable Queued dequeued(@Nullable Queued next) {
         if (next == HEARTBEAT) {
             isHeartbeatQueued.set(false);
         } else if (next != null) {

@@ -34,6 +34,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -87,7 +88,7 @@ public final class PeerConnections implements AutoCloseable {
      * so the last result is cached.
      */
     private static final class HeartbeatDecoder {
-        private byte[] lastBytes;
+        private byte @Nullable [] lastBytes;
         private Heartbeat last;
 
         Heartbeat decode(byte[] bytes) throws IOException {
@@ -100,7 +101,7 @@ public final class PeerConnections implements AutoCloseable {
     }
 
     private final ServerSocket server;
-    private final InetSocketAddress source;
+    private final @Nullable InetSocketAddress source;
     private final Optional<NodeTls> tls;
     private final Map<NodeId, OutboundConnection> outbound = new ConcurrentHashMap<>();
     private final SendQueues sendQueues = new SendQueues(HeapShare.SEND_QUEUES.bytes());
@@ -114,10 +115,10 @@ public final class PeerConnections implements AutoCloseable {
     private HealthMonitor health;
     private Consumer<MessageBatch> receiver;
 
-    private volatile DataConnections data;
+    private volatile @Nullable DataConnections data;
     private volatile Consumer<PeerGreeting> rejectionListener = greeting -> {};
 
-    private volatile Thread acceptor;
+    private volatile @Nullable Thread acceptor;
     private volatile boolean isClosed;
     private volatile long warnedAtNanos = System.nanoTime() - WARN_INTERVAL_NANOS;
 

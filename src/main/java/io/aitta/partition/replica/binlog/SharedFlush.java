@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.jspecify.annotations.Nullable;
 import scala.concurrent.ExecutionContextExecutor;
 
 /**
@@ -17,7 +18,7 @@ public final class SharedFlush {
     private static final Duration PAUSE = Duration.ofMillis(200);
 
     /** Completed by the next flush that begins; null if nobody waits. */
-    private CompletableFuture<Void> next;
+    private @Nullable CompletableFuture<Void> next;
 
     /** Whether a flush or the pause after it is in progress. */
     private boolean isBusy;
@@ -52,7 +53,7 @@ public final class SharedFlush {
         system.scheduler().scheduleOnce(PAUSE, () -> flushIfRequested(store, system), threadsOf(system));
     }
 
-    private synchronized CompletableFuture<Void> takeRequests() {
+    private synchronized @Nullable CompletableFuture<Void> takeRequests() {
         var waiting = next;
         next = null;
         isBusy = waiting != null;

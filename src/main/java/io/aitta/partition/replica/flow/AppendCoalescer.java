@@ -9,6 +9,7 @@ import io.aitta.raft.PeerMessage.Append;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Merges the consecutive {@link Append} messages that arrive while one replica's log is busy, so that they share an fsync. The
@@ -19,7 +20,7 @@ import java.util.Optional;
  */
 public final class AppendCoalescer {
     /** The group that the log has not taken yet, and that later messages may join; null if there is none. */
-    private Group open;
+    private @Nullable Group open;
 
     /** Messages of one primary with consecutive entries. They have at most {@link SizeLimits#APPEND} bytes, unless there is only one. */
     public final class Group {

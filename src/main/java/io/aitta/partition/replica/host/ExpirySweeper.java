@@ -23,6 +23,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Removes expired keys by ordinary writes, if the partition's primary is on this node, and measures how late that is
@@ -46,7 +47,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
      * @param nextMillis the earliest expiry time of the replica's keys, in Unix milliseconds; null if the search has
      *     failed
      */
-    private record Searched(LocalReplica replica, long dueMillis, Long nextMillis, Throwable failure)
+    private record Searched(LocalReplica replica, long dueMillis, @Nullable Long nextMillis, @Nullable Throwable failure)
             implements Command {}
 
     private static final int PARTITIONS_AT_ONCE = 4;

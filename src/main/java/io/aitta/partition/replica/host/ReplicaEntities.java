@@ -17,6 +17,7 @@ import org.apache.pekko.cluster.sharding.typed.ShardingMessageExtractor;
 import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 import org.apache.pekko.cluster.sharding.typed.javadsl.Entity;
 import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Replicas as entities of Cluster Sharding. There is one shard for each node, named by the node's id and allocated to
@@ -33,7 +34,7 @@ public final class ReplicaEntities {
     private final List<ShardingEnvelope<Replica.Command>> early = new ArrayList<>();
 
     /** This node's shard region; null until {@link #start} has been called. Guarded by this. */
-    private ActorRef<ShardingEnvelope<Replica.Command>> region;
+    private @Nullable ActorRef<ShardingEnvelope<Replica.Command>> region;
 
     public ReplicaEntities(ActorSystem<?> system, NodeId self) {
         this.system = system;

@@ -24,6 +24,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Starts and stops the replicas of this node as the topology demands. If a table was dropped or a replica was moved
@@ -68,7 +69,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
 
     private record Stopped(PartitionId id) implements Command {}
 
-    private record Removed(PartitionId id, Throwable failure) implements Command {}
+    private record Removed(PartitionId id, @Nullable Throwable failure) implements Command {}
 
     private record RemoveAgain(PartitionId id) implements Command {}
 

@@ -34,6 +34,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -173,7 +174,7 @@ public final class BulkReads {
      * Keeps or closes a snapshot after a read. It is kept if more pages follow, and for a short time after the last of
      * several pages. The snapshot of a scan with only one page is closed, because a retry can take a new snapshot.
      */
-    private void giveBack(Snapshot snapshot, Query query, BulkReply reply) {
+    private void giveBack(Snapshot snapshot, Query query, @Nullable BulkReply reply) {
         if (reply instanceof ScanReply.Page page && !page.snapshot().isEmpty()) {
             openScans.giveBack(snapshot);
         } else if (reply instanceof ScanReply.Page && !query.snapshot().isEmpty()) {
@@ -228,7 +229,7 @@ public final class BulkReads {
         return new Rejection(ErrorReason.WRONG_PARTITION, replica.id() + " does not own all of " + selection.slots());
     }
 
-    private static Predicate<ByteString> wanted(ByteString tag) {
+    private static Predicate<ByteString> wanted(@Nullable ByteString tag) {
         if (tag == null) {
             return key -> true;
         }

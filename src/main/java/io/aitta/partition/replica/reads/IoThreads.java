@@ -6,6 +6,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The threads that wait for the disk on behalf of all partitions. Each has one read in flight, so their number is the
@@ -66,13 +67,13 @@ public final class IoThreads {
         start(first);
     }
 
-    private void start(Task firstOrNull) {
+    private void start(@Nullable Task firstOrNull) {
         if (firstOrNull != null) {
             pool.execute(() -> work(firstOrNull));
         }
     }
 
-    private void work(Task first) {
+    private void work(@Nullable Task first) {
         var task = first;
         try {
             while (task != null) {
@@ -87,14 +88,14 @@ public final class IoThreads {
         }
     }
 
-    private synchronized Task nextAfter(Task ended) {
+    private synchronized @Nullable Task nextAfter(Task ended) {
         running--;
         runningInBackground -= ended.priority() == Priority.BACKGROUND ? 1 : 0;
         return next();
     }
 
     /** Dequeues the next task, and counts it as running. Returns null if no task may start now. */
-    private Task next() {
+    private @Nullable Task next() {
         if (running == limit) {
             return null;
         }

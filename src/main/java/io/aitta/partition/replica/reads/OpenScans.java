@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The open scans of a node. Each scan has a snapshot of a replica ({@link Snapshot}), which uses disk space while it is
@@ -34,7 +35,7 @@ final class OpenScans {
          * The store's view; null until the first user has opened it, and after it is closed. Only the current user
          * accesses it.
          */
-        private ReplicaStore.View view;
+        private ReplicaStore.@Nullable View view;
 
         private boolean inUse = true;
         /** Whether the snapshot was removed while it was in use. It is then closed when its user gives it back. */
@@ -54,7 +55,7 @@ final class OpenScans {
             return number;
         }
 
-        ReplicaStore.View view() {
+        ReplicaStore.@Nullable View view() {
             return view;
         }
 

@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -155,7 +156,7 @@ final class RowLoad {
         }
 
         @Override
-        public byte[] get(byte[] key) {
+        public byte @Nullable [] get(byte[] key) {
             var wrapped = ByteBuffer.wrap(key);
             if (pass == MAX_PASSES || found.getOrDefault(wrapped, pass) < pass || store.isInHeap(key)) {
                 return rows.get(key);

@@ -26,6 +26,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Access to any partition of the cluster, wherever its replicas are. Thread-safe. The stages never fail: an error is a
@@ -82,7 +83,7 @@ public interface PartitionAccess {
          * @param index log index of the write
          * @param stages how long each stage took, for slow writes; else null
          */
-        record Done(byte[] outcome, long index, WriteStages stages) implements WriteReply {
+        record Done(byte[] outcome, long index, @Nullable WriteStages stages) implements WriteReply {
             public Done(byte[] outcome, long index) {
                 this(outcome, index, null);
             }
@@ -165,13 +166,13 @@ public interface PartitionAccess {
      */
     record Write(
             PartitionId partition,
-            SlotRange slots,
+            @Nullable SlotRange slots,
             boolean isDivisible,
             byte[] operation,
             int connection,
             boolean hasScript) {
         /** A write that the node itself makes, not a client. Such writes have connection number 0. */
-        public Write(PartitionId partition, SlotRange slots, boolean isDivisible, byte[] operation) {
+        public Write(PartitionId partition, @Nullable SlotRange slots, boolean isDivisible, byte[] operation) {
             this(partition, slots, isDivisible, operation, 0, false);
         }
 
@@ -355,8 +356,8 @@ public interface PartitionAccess {
      */
     record ScanQuery(
             Selection selection,
-            ByteString tag,
-            ByteString after,
+            @Nullable ByteString tag,
+            @Nullable ByteString after,
             int maxRows,
             int maxBytes,
             boolean keysOnly,

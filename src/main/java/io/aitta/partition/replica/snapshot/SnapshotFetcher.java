@@ -25,6 +25,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Fetches a snapshot of one replica from a {@link SnapshotServer} into a staging area. Then it fetches the retained
@@ -84,7 +85,7 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
     private final HeapPool.Charge heap;
 
     /** The apply state of the snapshot; null until the first chunk has been written. */
-    private ApplyStateRecord applyState;
+    private @Nullable ApplyStateRecord applyState;
 
     /**
      * The position after the last row or entry that was written, where the transfer resumes after an interruption. It
@@ -96,7 +97,7 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
     private int windowOfSource;
 
     /** The current run of interruptions; null while the transfer makes progress. */
-    private Outage outage;
+    private @Nullable Outage outage;
 
     private long bytes;
     /** Whether {@link ReplicaLog} is persisting a chunk of entries. Responses wait in the window meanwhile. */

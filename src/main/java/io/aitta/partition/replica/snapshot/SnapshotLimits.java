@@ -6,6 +6,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the number, the bandwidth and the memory of the snapshots that a node sends and fetches, so that they do not
@@ -56,9 +57,9 @@ public final class SnapshotLimits {
 
     private volatile LongPredicate space = bytes -> true;
     /** Estimates the bandwidth for {@link #AUTO}; null until {@link #yieldTo} is called. */
-    private volatile SpareBandwidth spare;
+    private volatile @Nullable SpareBandwidth spare;
     /** The time until which no fetch begins; null if {@link #pause} has never been called. */
-    private volatile Long pausedUntilNanos;
+    private volatile @Nullable Long pausedUntilNanos;
 
     /**
      * @param maxSnapshots the maximum number of snapshots that the node sends at a time, and also of those that it

@@ -27,6 +27,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends snapshots of this node's replicas to other nodes: the rows of the store in key order, followed by the retained
@@ -50,7 +51,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
          *
          * @param row the key of the last row that the receiver has; null to start the transfer
          */
-        record AfterRow(PartitionId partition, byte[] row) implements Position {}
+        record AfterRow(PartitionId partition, byte @Nullable [] row) implements Position {}
 
         /**
          * The chunk begins with the oldest retained entry after this index. With index 0, the source chooses the first
@@ -75,7 +76,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     record Pull(NodeId receiver, long transfer, long correlation, Position position, Consumer<Reply> replyTo)
             implements Command {}
 
-    private record HistoryRead(Pull pull, List<Entry> entries, Throwable failure) implements Command {}
+    private record HistoryRead(Pull pull, @Nullable List<Entry> entries, @Nullable Throwable failure) implements Command {}
 
     /** The receiver no longer needs the snapshot. A timer sends this too, if the receiver is silent for too long. */
     record Release(long transfer) implements Command {}
@@ -123,9 +124,9 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
 
         long lastCorrelation;
         /** Where the next chunk begins; null after the last row, and after the last entry. */
-        Position next;
+        @Nullable Position next;
         /** The request for which the binlog is being read; null if there is none. */
-        Pull reading;
+        @Nullable Pull reading;
         /**
          * The bytes by which the responses so far have exceeded the chunk size, and that no {@link Skipped} response
          * has made up for yet.
@@ -275,7 +276,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         return this;
     }
 
-    private void sendRows(Transfer transfer, Pull pull, byte[] afterRow) {
+    private void sendRows(Transfer transfer, Pull pull, byte @Nullable [] afterRow) {
         ReplicaStore.Chunk rows;
         try {
             rows = transfer.snapshot.next(afterRow, limits.chunkBytes());

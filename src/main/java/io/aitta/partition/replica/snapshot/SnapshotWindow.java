@@ -4,6 +4,7 @@ import io.aitta.partition.replica.snapshot.SnapshotServer.Reply;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The requests that a {@link SnapshotFetcher} has in flight. Responses may overtake each other, and are taken in the order
@@ -31,7 +32,7 @@ final class SnapshotWindow {
         /** The number of requests in flight when this one was sent, including itself. */
         final int inFlight;
         /** Null until the response has arrived. */
-        Reply reply;
+        @Nullable Reply reply;
 
         Request(long correlation, long sentNanos, int inFlight) {
             this.correlation = correlation;
@@ -105,7 +106,7 @@ final class SnapshotWindow {
      * Removes the oldest request and returns its response; returns null, and removes nothing, if that response has not
      * arrived.
      */
-    Reply take() {
+    @Nullable Reply take() {
         return requests.isEmpty() || requests.peek().reply == null ? null : requests.remove().reply;
     }
 

@@ -1,6 +1,7 @@
 package io.aitta.partition.replica.snapshot;
 
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Estimates the bandwidth that a node's clients leave for snapshots, by additive increase and multiplicative decrease.
@@ -34,7 +35,7 @@ public final class SpareBandwidth {
     private long bytesPerSecond = MAX_BYTES_PER_SECOND;
     private long work;
     /** When the rate was last adjusted; null before the first adjustment. */
-    private Long adjustedAtNanos;
+    private @Nullable Long adjustedAtNanos;
 
     SpareBandwidth(Clients clients) {
         this.clients = clients;

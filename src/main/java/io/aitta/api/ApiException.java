@@ -23,6 +23,7 @@ import java.util.concurrent.CompletionException;
 import org.apache.pekko.http.scaladsl.model.http2.PeerClosedStreamException;
 import org.apache.pekko.stream.AbruptStageTerminationException;
 import org.apache.pekko.stream.StreamTcpException;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -198,7 +199,7 @@ public final class ApiException extends RuntimeException {
 
     /** Two errors are equal if clients get the same response. */
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof ApiException error
                 && toCallError().equals(error.toCallError())
                 && field.equals(error.field);

@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -275,13 +276,13 @@ public final class MemoryBudget {
         /** For work that is not charged to a client connection. */
         public static final Reservation NONE = new Reservation(null);
 
-        private final Account account;
+        private final @Nullable Account account;
         // Guarded by this.
         private long bytes;
         private boolean isClosed;
         private boolean hasReleaseAction;
 
-        private Reservation(Account account) {
+        private Reservation(@Nullable Account account) {
             this.account = account;
             this.isClosed = account == null;
         }

@@ -6,6 +6,7 @@ import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.spi.FilterReply;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Marker;
 
 /**
@@ -19,7 +20,7 @@ public final class PekkoLogFilter extends TurboFilter {
 
     @Override
     public FilterReply decide(
-            Marker marker, Logger logger, Level level, String format, Object[] arguments, Throwable failure) {
+            Marker marker, Logger logger, Level level, @Nullable String format, Object[] arguments, Throwable failure) {
         // A null format means that the caller is only checking whether the level is enabled.
         boolean isLimited = format != null
                 && level.isGreaterOrEqual(Level.WARN)

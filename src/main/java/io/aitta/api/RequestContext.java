@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The per-request data that {@link RequestRecorder} needs for metrics and logs. It is filled in as the request is
@@ -26,7 +27,7 @@ public final class RequestContext {
     private static final AtomicLong LAST_ID = new AtomicLong();
 
     /** The metrics of the request's method or command; null if the request is not counted. */
-    final RequestMetrics.Operation operation;
+    final RequestMetrics.@Nullable Operation operation;
 
     public final RequestIds origin;
     /** When the request was read, on {@link System#nanoTime()}'s clock. */
@@ -35,25 +36,25 @@ public final class RequestContext {
     /** The name of the table in the request; empty until it is known. */
     private String table = "";
     /** The partition that the request is for; null unless there is exactly one. */
-    private PartitionId partition;
+    private @Nullable PartitionId partition;
     /** The key that the request is for; null unless there is exactly one. */
-    private byte[] key;
+    private byte @Nullable [] key;
 
     /** The encoded operation of a write to one partition; null for other requests. */
-    private byte[] write;
+    private byte @Nullable [] write;
     /** Describes the request for SLOWLOG; null unless it is a Redis command that SLOWLOG may show. */
-    private Supplier<SlowLog.Command> command;
+    private @Nullable Supplier<SlowLog.Command> command;
     /** The generated request id, used if the client has sent none; null until it is first needed. */
-    private String requestId;
+    private @Nullable String requestId;
     /** The duration of each stage of a write; null unless the primary has reported the durations. */
-    private volatile WriteStages stages;
+    private volatile @Nullable WriteStages stages;
 
     /** Creates a context without a client-supplied request id or trace. */
-    public RequestContext(RequestMetrics.Operation operation, long begunNanos) {
+    public RequestContext(RequestMetrics.@Nullable Operation operation, long begunNanos) {
         this(operation, RequestIds.UNKNOWN, begunNanos);
     }
 
-    public RequestContext(RequestMetrics.Operation operation, RequestIds origin, long begunNanos) {
+    public RequestContext(RequestMetrics.@Nullable Operation operation, RequestIds origin, long begunNanos) {
         this.operation = operation;
         this.origin = origin;
         this.begunNanos = begunNanos;
@@ -83,7 +84,7 @@ public final class RequestContext {
     }
 
     /** Stores the partition and the key that the request is for. The key is null if the request has several. */
-    public void setKey(PartitionId of, byte[] ofKey) {
+    public void setKey(PartitionId of, byte @Nullable [] ofKey) {
         table = of.table();
         partition = of;
         key = ofKey;
@@ -94,7 +95,7 @@ public final class RequestContext {
         command = described;
     }
 
-    Supplier<SlowLog.Command> command() {
+    @Nullable Supplier<SlowLog.Command> command() {
         return command;
     }
 
@@ -115,7 +116,7 @@ public final class RequestContext {
         return table;
     }
 
-    PartitionId partition() {
+    @Nullable PartitionId partition() {
         return partition;
     }
 
@@ -127,7 +128,7 @@ public final class RequestContext {
         return write == null ? Optional.empty() : Operations.keyOf(write);
     }
 
-    WriteStages stages() {
+    @Nullable WriteStages stages() {
         return stages;
     }
 }

@@ -3,6 +3,7 @@ package io.aitta.api;
 import java.util.regex.Pattern;
 import org.apache.pekko.http.javadsl.model.HttpHeader;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The ids from a request's headers, used to correlate client and server logs. The ids of a stream session apply to all
@@ -11,7 +12,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * @param requestId the header {@code x-request-id}; null if missing or unsuitable for a log
  * @param traceparent the header of that name (W3C Trace Context), well-formed; null if missing
  */
-public record RequestIds(String requestId, String traceparent) {
+public record RequestIds(@Nullable String requestId, @Nullable String traceparent) {
     static final RequestIds UNKNOWN = new RequestIds(null, null);
 
     private static final Pattern REQUEST_ID = Pattern.compile("[A-Za-z0-9_.:-]{1,64}");

@@ -34,6 +34,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The parts of a topology that every request needs, arranged so that a look-up allocates nothing. Each
@@ -226,7 +227,7 @@ public final class RoutingTable {
     }
 
     /** The current route to a partition; null if it was removed or has no reachable primary. */
-    private PartitionRoute route(PartitionId partition) {
+    private @Nullable PartitionRoute route(PartitionId partition) {
         TableRoutes routes = tables.get(partition.table());
         boolean known = routes != null
                 && routes.tableEpoch() == partition.tableEpoch()

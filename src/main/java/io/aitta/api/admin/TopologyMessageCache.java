@@ -16,6 +16,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Caches the topology as an API message, and rebuilds it when the topology or a node's state changes. Thread-safe. */
 public final class TopologyMessageCache implements TopologySource, AutoCloseable {
@@ -29,8 +30,8 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
 
     // The last topology that was converted, and its message without node states. Caching them means that the partitions
     // are converted once per topology epoch, not whenever a node fails. Guarded by this.
-    private Topology converted;
-    private io.aitta.proto.v1.Topology withoutStates;
+    private @Nullable Topology converted;
+    private io.aitta.proto.v1.@Nullable Topology withoutStates;
 
     /** Creates the cache for a node that was never relocated, and so has no old addresses to hide. */
     public TopologyMessageCache(TopologyView view, ClusterHealth health) {

@@ -11,6 +11,7 @@ import org.apache.pekko.japi.function.Function;
 import org.apache.pekko.stream.OverflowStrategy;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.stream.javadsl.SourceQueueWithComplete;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Streams the topology to a client: first the current one, then a new one after each change. If the client wants
@@ -20,7 +21,7 @@ import org.apache.pekko.stream.javadsl.SourceQueueWithComplete;
 final class TopologyWatch {
     private final TopologySource topology;
     /** The last difference that was computed. Most watchers need the same one. */
-    private volatile Difference lastDifference;
+    private volatile @Nullable Difference lastDifference;
 
     private record Difference(Topology base, Topology now, Topology changes) {}
 

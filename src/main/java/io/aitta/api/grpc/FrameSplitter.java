@@ -15,6 +15,7 @@ import org.apache.pekko.stream.stage.GraphStage;
 import org.apache.pekko.stream.stage.GraphStageLogic;
 import org.apache.pekko.stream.stage.TimerGraphStageLogic;
 import org.apache.pekko.util.ByteString;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Splits the bytes of a request that arrives in chunks into messages. It holds at most one message and the rest of its
@@ -61,7 +62,7 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
     private final class Logic extends TimerGraphStageLogic {
         private ByteString collected = ByteString.emptyByteString();
         /** The message that is being received; null until its header was read. */
-        private ByteBuffer message;
+        private @Nullable ByteBuffer message;
         /** Whether the one message of a single-message request has been emitted. Any further input is an error. */
         private boolean hasEmittedSingle;
 

@@ -24,6 +24,7 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.apache.pekko.util.ByteString;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the bytes of one HTTP/2 client against the limits that pekko-http 1.3.0 lacks, and forwards only complete,
@@ -62,7 +63,7 @@ final class FrameValidator {
     private ByteString input = ByteString.emptyByteString();
 
     /** The fragments of an incomplete header block; null between blocks. */
-    private ByteString block;
+    private @Nullable ByteString block;
 
     private int blockStream;
     private int blockBytes;

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpHeader;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Authenticates the callers of the gRPC port, checks the permission and the quota of each request, and writes
@@ -106,11 +107,11 @@ final class GrpcAuthorizer {
     final class CallerPermissions {
         private final RpcPermission permission;
         /** The authenticated caller; null if the method requires no authentication. */
-        private final Principal caller;
+        private final @Nullable Principal caller;
 
         private final String from;
 
-        private CallerPermissions(RpcPermission permission, Principal caller, String from) {
+        private CallerPermissions(RpcPermission permission, @Nullable Principal caller, String from) {
             this.permission = permission;
             this.caller = caller;
             this.from = from;
@@ -178,7 +179,7 @@ final class GrpcAuthorizer {
             }
         }
 
-        private void requested(Message request, Throwable failure) {
+        private void requested(Message request, @Nullable Throwable failure) {
             audit.requested(
                     caller.name(),
                     from,

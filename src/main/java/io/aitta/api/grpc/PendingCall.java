@@ -8,12 +8,13 @@ import io.aitta.api.RequestRecorder;
 import io.aitta.proto.v1.PipelineResult;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A call in a streaming session that is waiting for its response. If two responses arrive, the first one wins.
  * Thread-safe.
  */
-final class PendingCall extends AtomicReference<PipelineResult> {
+final class PendingCall extends AtomicReference<@Nullable PipelineResult> {
     private static final long serialVersionUID = 1L;
 
     final long id;
@@ -29,7 +30,7 @@ final class PendingCall extends AtomicReference<PipelineResult> {
     final transient RequestContext context;
 
     /** The {@code PipelineResult} field for the response; null if this node does not recognize the request type. */
-    private final transient FieldDescriptor response;
+    private final transient @Nullable FieldDescriptor response;
 
     private final transient RequestRecorder recorder;
     /** Called when the call has its response, on the thread that completes it. Must not block. */
@@ -41,7 +42,7 @@ final class PendingCall extends AtomicReference<PipelineResult> {
             long bytes,
             int reads,
             boolean admitted,
-            FieldDescriptor response,
+            @Nullable FieldDescriptor response,
             RequestContext context,
             RequestRecorder recorder,
             Consumer<PendingCall> responded) {
@@ -75,7 +76,7 @@ final class PendingCall extends AtomicReference<PipelineResult> {
         }
     }
 
-    void complete(Message message, Throwable failure) {
+    void complete(@Nullable Message message, @Nullable Throwable failure) {
         if (failure == null) {
             respond(message);
         } else {

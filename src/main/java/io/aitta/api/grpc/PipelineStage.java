@@ -30,6 +30,7 @@ import org.apache.pekko.stream.stage.AsyncCallback;
 import org.apache.pekko.stream.stage.GraphStage;
 import org.apache.pekko.stream.stage.GraphStageLogic;
 import org.apache.pekko.stream.stage.TimerGraphStageLogic;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One streaming session: it receives messages with calls, executes the calls, and sends each response as soon as it is
@@ -114,10 +115,10 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
 
         private final PipelineWindow window = new PipelineWindow(admission.memory(), admission.limits());
         /** Reads the calls of the last request message that have not started yet; null if all have started. */
-        private CallReader unstarted;
+        private @Nullable CallReader unstarted;
 
         /** This streaming session's permit from admission control; null if the session was rejected. */
-        private AdmissionControl.Ticket ticket;
+        private AdmissionControl.@Nullable Ticket ticket;
 
         /**
          * The number of calls read so far. A closing error reports it, so the client knows which calls never started.
@@ -125,7 +126,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         private long read;
 
         /** The error with which the session ends once its calls have their responses; null while it continues. */
-        private ApiException closeError;
+        private @Nullable ApiException closeError;
         /** Set when the stream has closed, so that no response can be sent. */
         private volatile boolean ended;
 

@@ -21,6 +21,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One method of a service: its permission, its metrics, and how to decode and execute its requests. The gRPC port,
@@ -36,9 +37,9 @@ final class Rpc {
     final RpcPermission permission;
     final RequestMetrics.Operation operation;
     /** The request field that names the table; null if there is none. */
-    private final FieldDescriptor table;
+    private final @Nullable FieldDescriptor table;
     /** The default instance of the generated request class, used for parsing; null for a client-streaming method. */
-    private final Message prototype;
+    private final @Nullable Message prototype;
 
     private final Function<Call, ?> service;
     private final MethodHandle javaMethod;

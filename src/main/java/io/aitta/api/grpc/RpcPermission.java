@@ -11,6 +11,7 @@ import io.aitta.proto.v1.OptionsProto;
 import io.aitta.security.Principal;
 import io.aitta.security.Role;
 import io.grpc.health.v1.HealthProto;
+import org.jspecify.annotations.Nullable;
 
 /** The permission that a method requires, as declared by its options in the .proto file. Immutable. */
 final class RpcPermission {
@@ -19,7 +20,7 @@ final class RpcPermission {
     private final boolean isMutation;
     private final Access.Role role;
     /** The field of the request that names the table; null if there is none. */
-    private final FieldDescriptor table;
+    private final @Nullable FieldDescriptor table;
 
     RpcPermission(MethodDescriptor method) {
         var options = method.getOptions();
@@ -50,7 +51,7 @@ final class RpcPermission {
     }
 
     /** The table whose keys a request reads or writes, and whose quota it uses; null if it uses none. */
-    String tableOfKeys(Message request) {
+    @Nullable String tableOfKeys(Message request) {
         return role == Access.Role.ROLE_READ_ONLY || role == Access.Role.ROLE_READ_WRITE ? tableOf(request) : null;
     }
 

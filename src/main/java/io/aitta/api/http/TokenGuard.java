@@ -10,6 +10,7 @@ import java.util.Base64;
 import java.util.Locale;
 import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The rules for a cluster with tokens:
@@ -93,7 +94,7 @@ public final class TokenGuard implements HttpGuard {
      * Returns the token as {@code Bearer TOKEN}, even if it came as the password of {@code Basic}; null if there is
      * none.
      */
-    private static String authorization(HttpRequest request) {
+    private static @Nullable String authorization(HttpRequest request) {
         String header =
                 request.getHeader("authorization").map(found -> found.value()).orElse(null);
         if (header == null || !header.toLowerCase(Locale.ROOT).startsWith("basic ") || header.length() > MAX_ENCODED) {

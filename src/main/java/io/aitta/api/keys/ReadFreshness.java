@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Resolves the read level for each partition from the request and the table's defaults. Immutable.
@@ -32,9 +33,9 @@ public final class ReadFreshness {
     private final Map<Integer, Long> seen;
 
     /** The routes against which {@link #seen} was checked; null unless this is a SESSION read. */
-    private final TableRoutes table;
+    private final @Nullable TableRoutes table;
 
-    private ReadFreshness(ReadLevel level, Map<Integer, Long> seen, TableRoutes table) {
+    private ReadFreshness(ReadLevel level, Map<Integer, Long> seen, @Nullable TableRoutes table) {
         this.table = table;
         this.level = level;
         this.seen = seen;

@@ -15,6 +15,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.Session;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** Validates requests to the Kv service. Each method throws an {@link ApiException} that names the invalid field. */
 public record RequestValidator(LimitSettings limits) {
@@ -185,7 +186,7 @@ public record RequestValidator(LimitSettings limits) {
      * @param item the operation's place in its request (zero-based)
      * @return null if the request has no write session
      */
-    public static SessionStamp stamp(RequestHeader header, int item) {
+    public static @Nullable SessionStamp stamp(RequestHeader header, int item) {
         if (!header.hasSession()) {
             return null;
         }

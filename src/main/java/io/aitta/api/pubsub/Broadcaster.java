@@ -34,6 +34,7 @@ import org.apache.pekko.actor.typed.MailboxSelector;
 import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends messages to all connected nodes, including this one, in order. Thread-safe.
@@ -262,7 +263,7 @@ public final class Broadcaster {
         });
     }
 
-    private Received deliver(NodeId from, BroadcastBatch batch, Received known) {
+    private Received deliver(NodeId from, BroadcastBatch batch, @Nullable Received known) {
         var last =
                 known != null && known.process() == batch.getProcess() ? known : new Received(batch.getProcess(), 0, 0);
         if (batch.getSequence() <= last.sequence()) {

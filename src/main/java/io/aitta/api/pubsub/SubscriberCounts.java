@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How many Redis subscribers each node has for each channel and pattern. A script needs the result of PUBLISH while it
@@ -78,7 +79,7 @@ public final class SubscriberCounts implements Broadcaster.Listener {
         return SubscriberChanges.Entry.newBuilder().setSubscriber(subscriber).setCount(count);
     }
 
-    private static Integer sumOrNull(int one, int other) {
+    private static @Nullable Integer sumOrNull(int one, int other) {
         return one + other == 0 ? null : one + other;
     }
 
@@ -122,7 +123,7 @@ public final class SubscriberCounts implements Broadcaster.Listener {
      * @param pattern null for a channel
      * @param subscribers the number of subscriptions for each set of permissions
      */
-    private record Topic(Glob pattern, Map<Subscriber, Integer> subscribers) {
+    private record Topic(@Nullable Glob pattern, Map<Subscriber, Integer> subscribers) {
         int readersOf(String table) {
             int count = 0;
             for (var same : subscribers.entrySet()) {

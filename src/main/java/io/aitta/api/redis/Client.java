@@ -22,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state of one client connection. Only one thread at a time changes it; other threads may see slightly stale
@@ -64,15 +65,15 @@ public final class Client {
     public final Outbox outbox;
 
     /** The command that began most recently; null before the client's first command. */
-    Command lastCommand;
+    @Nullable Command lastCommand;
 
     long lastCommandNanos = System.nanoTime();
     ReplyMode replyMode = ReplyMode.ON;
     /** The blocking command that is running; null if there is none. See also {@link #blockedBy}. */
-    volatile Waiter waiter;
+    volatile @Nullable Waiter waiter;
 
     /** The state of CLIENT TRACKING; null unless client-side caching is on. */
-    volatile Tracker tracker;
+    volatile @Nullable Tracker tracker;
 
     Reservation trackingMemory = Reservation.NONE;
     Reservation subscriptionMemory = Reservation.NONE;
@@ -87,7 +88,7 @@ public final class Client {
 
     String table = DEFAULT_TABLE;
     /** The user as whom the client has authenticated; null until it has. */
-    volatile Principal caller;
+    volatile @Nullable Principal caller;
     /** The consistency of the client's reads. */
     ReadLevel readLevel = ReadLevel.STRONG;
     /** Whether the client has sent a command that only Redis Cluster clients use. It can then follow MOVED replies. */
@@ -97,7 +98,7 @@ public final class Client {
      * The routes with which commands are planned; null means the node's newest routes. They do not change while steps
      * are queued, so that all steps on a key share a {@link PartitionQueue}, even if the key's partition splits.
      */
-    RoutingTable routes;
+    @Nullable RoutingTable routes;
 
     boolean isClosing;
     /** Whether the connection is closed. */
@@ -106,7 +107,7 @@ public final class Client {
     Reservation collected = Reservation.NONE;
 
     /** The commands that were queued since MULTI; null outside a transaction. */
-    private List<Request> queued;
+    private @Nullable List<Request> queued;
 
     /** The size of the queued commands in memory. */
     private int queuedBytes;
@@ -126,15 +127,15 @@ public final class Client {
         this.outbox = new Outbox(address, new Invalidations(() -> subscriptionCount() > 0));
     }
 
-    public Waiter waiter() {
+    public @Nullable Waiter waiter() {
         return waiter;
     }
 
-    public Tracker tracker() {
+    public @Nullable Tracker tracker() {
         return tracker;
     }
 
-    public void setTracker(Tracker tracker) {
+    public void setTracker(@Nullable Tracker tracker) {
         this.tracker = tracker;
     }
 
@@ -154,7 +155,7 @@ public final class Client {
         return table;
     }
 
-    public Principal caller() {
+    public @Nullable Principal caller() {
         return caller;
     }
 
@@ -184,7 +185,7 @@ public final class Client {
      * The blocking command that has found nothing and now waits at its primary, in line with the blocked clients of all
      * nodes. Null if the client is not blocked, or its first attempt has not completed yet.
      */
-    public Waiter blockedBy() {
+    public @Nullable Waiter blockedBy() {
         var running = waiter;
         return running != null && running.isWaiting() ? running : null;
     }

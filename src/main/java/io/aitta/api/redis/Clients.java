@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The clients that are connected to this node's Redis port. Thread-safe; names and other properties of a client may be
@@ -24,7 +25,7 @@ public final class Clients {
     private final Map<Long, Client> connected = new ConcurrentSkipListMap<>();
 
     /** Completes when the last client has disconnected during shutdown; null until {@link #allGone()} is called. */
-    private volatile CompletableFuture<Void> allGone;
+    private volatile @Nullable CompletableFuture<Void> allGone;
 
     /** @param limit the maximum number of connected clients */
     Clients(int limit) {
@@ -47,7 +48,7 @@ public final class Clients {
     }
 
     /** The connected client with this id; null if there is none. */
-    public Client find(long id) {
+    public @Nullable Client find(long id) {
         return connected.get(id);
     }
 

@@ -16,6 +16,7 @@ import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Plans a {@link DataCommand}, using only the properties with which it is registered. Most commands become one
@@ -73,7 +74,7 @@ public final class CommandPlanner {
      * @param cursor the {@code next} of the previous page; null for the first one
      * @param maxFields at least 1
      */
-    public Step page(ByteString cursor, int maxFields) {
+    public Step page(@Nullable ByteString cursor, int maxFields) {
         var page = whole.toBuilder().setMaxItems(maxFields);
         if (cursor != null) {
             page.setCursor(cursor);

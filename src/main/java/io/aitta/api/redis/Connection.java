@@ -19,6 +19,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.actor.Cancellable;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -90,14 +91,14 @@ final class Connection {
 
     private final Timer capacityTimer = new Timer(PAUSE);
     private final Timer readAheadTimer = new Timer(READ_AHEAD_DELAY);
-    private Cancellable authenticationTimer;
+    private @Nullable Cancellable authenticationTimer;
 
-    private RequestReader reader;
-    private ReplyWriter writer;
+    private @Nullable RequestReader reader;
+    private @Nullable ReplyWriter writer;
     private long lastWriteNanos;
 
     /** A command that was read but must wait; null if there is none. */
-    private Request next;
+    private @Nullable Request next;
 
     private Connection(
             Channel channel,

@@ -19,6 +19,7 @@ import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Maps the cursors of SCAN and HSCAN to positions. A cursor has 53 bits, so that it survives being parsed as a
@@ -52,10 +53,10 @@ public final class Cursors {
      * @param after the key or field after which the scan continues; null at the beginning of the bucket or hash
      * @param restarts how many times the scan has restarted this bucket
      */
-    public record Position(int bucket, ByteString after, int restarts) {
+    public record Position(int bucket, @Nullable ByteString after, int restarts) {
         public static final Position START = new Position(0, null, 0);
 
-        public Position movedTo(int nextBucket, ByteString key) {
+        public Position movedTo(int nextBucket, @Nullable ByteString key) {
             return new Position(nextBucket, key, nextBucket == bucket ? restarts : 0);
         }
     }
@@ -66,7 +67,7 @@ public final class Cursors {
      * @param scope identifies the table or hash that is scanned
      * @param after the key or field after which the scan continues
      */
-    record Kept(String scope, ByteString after) implements CborMessage {
+    record Kept(String scope, @Nullable ByteString after) implements CborMessage {
         static final Kept NOTHING = new Kept("", ByteString.EMPTY);
     }
 

@@ -4,6 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.proto.record.v1.PackedElements;
 import io.aitta.proto.v1.RedisReply;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A large reply. It is decoded and written a chunk at a time, as the client reads it.
@@ -26,7 +27,7 @@ record PackedReply(PackedElements packed, RedisReply last, int chunk) implements
     }
 
     @Override
-    public Reply rest() {
+    public @Nullable Reply rest() {
         return chunk == packed.getChunksCount() ? null : new PackedReply(packed, last, chunk + 1);
     }
 

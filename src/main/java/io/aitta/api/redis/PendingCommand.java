@@ -3,24 +3,25 @@ package io.aitta.api.redis;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RequestContext;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A command of one connection, from when it is read until its reply is written. Confined to the connection's thread.
  */
 final class PendingCommand {
-    final RequestContext context;
+    final @Nullable RequestContext context;
     /** The version of the protocol in which the reply is written. */
     final int protocol;
     /** The approximate heap size of the command and its outcomes. */
     long heldBytes;
     /** The steps that are in progress; null if the command has none, or they are done. */
-    Plan.Keyed plan;
+    Plan.@Nullable Keyed plan;
 
     /** Whether the command counts among the node's requests in flight. */
     boolean isInFlight;
 
     /** The command, for INFO commandstats; null if it was rejected before planning, or queued in a transaction. */
-    Command running;
+    @Nullable Command running;
 
     /** Whether the reply is suppressed, by CLIENT REPLY or by {@link #abandonPop}. */
     boolean isSilent;
@@ -31,7 +32,7 @@ final class PendingCommand {
      * The waiter of a blocking pop such as BLPOP, until its reply begins to be written; otherwise null. If the
      * connection closes before then, the popped elements are put back.
      */
-    Waiter unsentPop;
+    @Nullable Waiter unsentPop;
 
     /** Charged for outcomes that arrive before the rest of their group of steps: see {@link Step#holdOutcome}. */
     Reservation earlyOutcomes = Reservation.NONE;
@@ -43,9 +44,9 @@ final class PendingCommand {
     /** The serialized size of the outcomes that the steps of {@link #plan} have returned so far. */
     long outcomeBytes;
     /** The reply, or the part of a large reply that is not written yet; null until the command is done. */
-    Reply reply;
+    @Nullable Reply reply;
 
-    PendingCommand(RequestContext context, int protocol, long bytes) {
+    PendingCommand(@Nullable RequestContext context, int protocol, long bytes) {
         this.context = context;
         this.protocol = protocol;
         this.heldBytes = bytes;

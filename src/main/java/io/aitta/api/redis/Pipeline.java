@@ -24,6 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The commands of one connection, from when they begin until their replies are written. Commands for different
@@ -360,7 +361,7 @@ final class Pipeline {
         }
     }
 
-    private static CompletionStage<?> orDone(CompletionStage<?> wait) {
+    private static CompletionStage<?> orDone(@Nullable CompletionStage<?> wait) {
         return wait == null ? CompletableFuture.completedFuture(null) : wait;
     }
 
@@ -402,7 +403,7 @@ final class Pipeline {
     }
 
     /** Removes the next message or reply that can be written; null if there is none. */
-    Reply nextOutput(ReplyWriter writer) {
+    @Nullable Reply nextOutput(ReplyWriter writer) {
         var message = isInsideReply ? null : client.outbox.poll(client.waiter != null);
         if (message != null || runs.isEmpty() || runs.peek().reply == null) {
             return message;

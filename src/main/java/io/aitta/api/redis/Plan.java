@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** The result of parsing a command: its {@link Reply}, or the work needed to produce it. */
 public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
@@ -19,7 +20,7 @@ public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
      */
     record Keyed(List<Step> steps, Function<List<RedisReply>, Plan> then) implements Plan {
         /** Completes when the messages that the steps have published are delivered; null if there are none. */
-        CompletionStage<?> delivered(Publisher publisher) {
+        @Nullable CompletionStage<?> delivered(Publisher publisher) {
             for (Step step : steps) {
                 // Only a script or transaction publishes, and that is one step.
                 if (step.outcome != null && step.outcome.getPublishedIn() != 0) {

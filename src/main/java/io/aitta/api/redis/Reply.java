@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** A reply to a command. It is written after the replies to all earlier commands. */
 @FunctionalInterface
@@ -28,7 +29,7 @@ public non-sealed interface Reply extends Plan {
     void write(ReplyWriter to);
 
     /** The next part of a large reply, which must be written directly after this part; null if this is the last. */
-    default Reply rest() {
+    default @Nullable Reply rest() {
         return null;
     }
 

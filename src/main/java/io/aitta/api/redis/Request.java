@@ -13,6 +13,7 @@ import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** A command as received from a client. Methods throw {@link RedisException}. */
 public final class Request extends Arguments {
@@ -27,16 +28,16 @@ public final class Request extends Arguments {
      * For a script command, the lookup or storing of its script, which must complete before the command starts and
      * yields its handler. Null for other commands. See {@link ScriptCommands#prepare}.
      */
-    CompletableFuture<Command.Handler> prepared;
+    @Nullable CompletableFuture<Command.Handler> prepared;
 
     /** The script of a prepared EVAL or EVALSHA, whose size is charged with the request; otherwise an empty script. */
     Script script = Script.getDefaultInstance();
 
     /** The permission or quota error that kept a script command from being prepared; otherwise null. */
-    RedisException rejection;
+    @Nullable RedisException rejection;
 
     /** The table to whose quota this request was charged; null if it has not been charged. */
-    String countedFor;
+    @Nullable String countedFor;
 
     /** Whether the request was queued in a transaction. */
     boolean isQueued;
@@ -49,7 +50,7 @@ public final class Request extends Arguments {
 
     private final List<byte[]> arguments;
     /** The routes of the request's table; null until {@link #table()} is first called. */
-    private TableRoutes table;
+    private @Nullable TableRoutes table;
 
     public Request(Command command, Client client, Services services, List<byte[]> arguments) {
         super(command.name(), Lists.transform(arguments, UnsafeByteOperations::unsafeWrap));

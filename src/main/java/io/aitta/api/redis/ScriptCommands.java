@@ -11,6 +11,7 @@ import io.aitta.security.Role;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * EVAL, its variants, and SCRIPT. These commands look up or store scripts in the {@link ScriptRegistry} before they
@@ -39,7 +40,7 @@ final class ScriptCommands {
      * @return completes with the handler that plans the command; null if the request is not a script command, or will
      *     be rejected for its arity, permissions or quota
      */
-    static CompletableFuture<Command.Handler> prepare(Request request) {
+    static @Nullable CompletableFuture<Command.Handler> prepare(Request request) {
         String name = request.command.name();
         if (!request.command.usesScripts() || !request.command.takes(request.size())) {
             return null;

@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The counters of INFO, for this node's Redis port. They are not derived from the request metrics, which cannot be
@@ -75,7 +76,7 @@ public final class Statistics {
     }
 
     /** @param outcome null if the step has failed */
-    void addLookups(Outcome outcome) {
+    void addLookups(@Nullable Outcome outcome) {
         if (outcome != null) {
             add(Total.KEYSPACE_HITS, outcome.getHits());
             add(Total.KEYSPACE_MISSES, outcome.getMisses());

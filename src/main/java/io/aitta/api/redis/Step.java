@@ -22,6 +22,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The part of a command in one partition. It completes with either an outcome or an error. */
 public final class Step {
@@ -45,20 +46,20 @@ public final class Step {
     /** The slot of the step's keys, or {@link io.aitta.api.SlotRule#SEVERAL}. */
     private final int slot;
     /** The slots that the partition must own, if the step is for all its keys; otherwise null. */
-    private SlotRange allSlots;
+    private @Nullable SlotRange allSlots;
 
     final RedisRequest request;
 
     /** The read operation to send; null if the step is a write. */
-    final GetOperation read;
+    final @Nullable GetOperation read;
 
     /** The command that this step belongs to; set when the command starts. */
     PendingCommand run;
 
     /** The step's result; null while the step is pending, or if it has failed with {@link #error} instead. */
-    Outcome outcome;
+    @Nullable Outcome outcome;
 
-    ApiException error;
+    @Nullable ApiException error;
 
     /**
      * The log positions at which this write was applied; empty for a read. After a split, they may be in other
@@ -66,7 +67,7 @@ public final class Step {
      */
     List<Position> written = List.of();
 
-    public Step(TableRoutes table, int slot, RedisRequest request, GetOperation read) {
+    public Step(TableRoutes table, int slot, RedisRequest request, @Nullable GetOperation read) {
         this.table = table;
         this.slot = slot;
         this.partition = table.idOfSlot(slot);
@@ -150,7 +151,7 @@ public final class Step {
      * The error to report for the command if this step has failed; otherwise null. If another of the command's steps
      * may have written, a rejection is reported as an unknown outcome, because the command may have partly run.
      */
-    ApiException errorAmong(List<Step> steps) {
+    @Nullable ApiException errorAmong(List<Step> steps) {
         return error != null && !error.isOutcomeUnknown() && steps.stream().anyMatch(Step::mayHaveWritten)
                 ? ApiException.outcomeUnknown("a part of it has failed: " + error.message(), false)
                 : error;

@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * MULTI, EXEC and WATCH. The queued commands run as one operation on a single partition's primary, and their effects
@@ -184,7 +185,7 @@ final class TransactionCommands {
         private final List<Request> commands;
         private final SlotRule slotRule;
         /** The table of all keys; null until the first one is known. */
-        private TableRoutes table;
+        private @Nullable TableRoutes table;
 
         Transaction(Request exec, List<Request> commands, Map<Watched, WatchedKey> watched) {
             this.exec = exec;

@@ -8,6 +8,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /** A blocking command, such as BLPOP. It waits at its partition's primary if it finds nothing. Thread-safe. */
 public final class Waiter implements Plan {
@@ -21,7 +22,7 @@ public final class Waiter implements Plan {
      * The reply to send if the wait is canceled before it is served, such as nil for a timeout; null until a
      * cancellation is requested.
      */
-    private final AtomicReference<Reply> interruption = new AtomicReference<>();
+    private final AtomicReference<@Nullable Reply> interruption = new AtomicReference<>();
 
     private volatile Wait wait;
 

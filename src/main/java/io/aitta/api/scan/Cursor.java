@@ -10,6 +10,7 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The position at which a scan continues. Clients get it as opaque bytes. Besides the components, these contain a
@@ -21,12 +22,12 @@ import java.util.zip.CRC32C;
  * @param partition the partition that holds the snapshot. It may have been split since the snapshot was taken
  * @param snapshot the name of the snapshot; empty if there is none yet
  */
-public record Cursor(SlotRange slots, ByteString after, int partition, String snapshot) {
+public record Cursor(SlotRange slots, @Nullable ByteString after, int partition, String snapshot) {
     private static final byte VERSION = 3;
     private static final int CHECKSUM_AT = 1;
     private static final int BODY_AT = CHECKSUM_AT + Integer.BYTES;
 
-    static Cursor at(SlotRange slots, ByteString after) {
+    static Cursor at(SlotRange slots, @Nullable ByteString after) {
         return new Cursor(slots, after, 0, "");
     }
 

@@ -10,6 +10,7 @@ import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ConcurrentSkipListMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Merges one page from each partition into a single page in key order. The merged page ends at the lowest key at which
@@ -29,7 +30,7 @@ final class OrderedPage {
     private final ConcurrentSkipListMap<ByteString, Row> rows = new ConcurrentSkipListMap<>(ORDER);
 
     /** The last key that the merged page covers; null as long as no rows are known to follow the page. */
-    private ByteString last;
+    private @Nullable ByteString last;
 
     private long bytes;
     private long chargedBytes;

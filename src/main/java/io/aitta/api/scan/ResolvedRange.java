@@ -15,6 +15,7 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The part of a table that a {@link KeyRange} selects: the keys of a span, in one slot or in all of them.
@@ -23,7 +24,7 @@ import java.util.zip.CRC32C;
  * @param slots the slots that such keys may have
  * @param checksum the checksum of the table's name and the range; cursors contain it
  */
-record ResolvedRange(KeySpan span, ByteString tag, SlotRange slots, int checksum) {
+record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, int checksum) {
     /** @throws ApiException if no key can be in the range, or one of its fields is invalid */
     static ResolvedRange of(KeyRange range, TableRoutes table, LimitSettings limits) {
         checkSize(range.getPrefix(), "prefix", limits);

@@ -27,6 +27,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the queries of one scan or count to whichever partitions own their slots. Each query names its slots, and a
@@ -111,7 +112,7 @@ public final class SlotReader {
     }
 
     /** Reads one page from a partition. The stage's result is null if the query was misrouted. */
-    CompletionStage<ScanReply.Page> scan(int partition, ScanQuery query, long deadlineNanos) {
+    CompletionStage<ScanReply.@Nullable Page> scan(int partition, ScanQuery query, long deadlineNanos) {
         return partitions
                 .scan(table.id(partition), query, freshness.in(table).of(partition), deadlineNanos)
                 .thenApply(reply -> {

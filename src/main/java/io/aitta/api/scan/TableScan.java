@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A scan in progress, for every API. It goes through the buckets in order, and through each by key, so its position
@@ -33,7 +34,7 @@ public final class TableScan {
     private final Reservation memory;
 
     /** Where the next read begins; null after the end of the scan. */
-    private volatile Cursor cursor;
+    private volatile @Nullable Cursor cursor;
 
     private boolean releasesSnapshots;
 
@@ -41,7 +42,7 @@ public final class TableScan {
      * @param options the source of the flags {@code keys_only}, {@code ordered} and {@code relaxed}. Its other fields
      *     are ignored
      */
-    TableScan(SlotReader reader, ResolvedRange range, ScanRequest options, Cursor cursor, Reservation memory) {
+    TableScan(SlotReader reader, ResolvedRange range, ScanRequest options, @Nullable Cursor cursor, Reservation memory) {
         this.reader = reader;
         this.range = range;
         this.options = options;
@@ -54,7 +55,7 @@ public final class TableScan {
      *
      * @param after the key in {@code bucket} after which the scan starts; null to start at the beginning of the bucket
      */
-    public static TableScan ofKeys(SlotReader reader, KeySpan span, int bucket, ByteString after) {
+    public static TableScan ofKeys(SlotReader reader, KeySpan span, int bucket, @Nullable ByteString after) {
         var scan = keysFrom(reader, span, bucket, after);
         scan.releaseSnapshots();
         return scan;
@@ -68,7 +69,7 @@ public final class TableScan {
         return keysFrom(reader, span, 0, null);
     }
 
-    private static TableScan keysFrom(SlotReader reader, KeySpan span, int bucket, ByteString after) {
+    private static TableScan keysFrom(SlotReader reader, KeySpan span, int bucket, @Nullable ByteString after) {
         var range = new ResolvedRange(span, null, span.slots(), 0);
         var from = range.slots()
                 .intersection(SlotRange.ofBuckets(bucket, KeyHash.BUCKETS - 1))
@@ -82,7 +83,7 @@ public final class TableScan {
     }
 
     /** Where the next read begins; null after the end. */
-    public Cursor cursor() {
+    public @Nullable Cursor cursor() {
         return cursor;
     }
 
@@ -112,7 +113,7 @@ public final class TableScan {
         });
     }
 
-    private Cursor after(ScanReply.Page page, Share share) {
+    private @Nullable Cursor after(ScanReply.Page page, Share share) {
         var key = page.rows().next();
         int last = share.slots().last();
         if (key == null) {
@@ -125,7 +126,7 @@ public final class TableScan {
                 new SlotRange(Math.max(share.slots().first(), reached), last), key, share.partition(), page.snapshot());
     }
 
-    private CompletionStage<List<Row>> merge(ByteString after, int maxRows, int maxBytes, long deadlineNanos) {
+    private CompletionStage<List<Row>> merge(@Nullable ByteString after, int maxRows, int maxBytes, long deadlineNanos) {
         var from = Cursor.at(range.slots(), after);
         var merged = new OrderedPage(maxRows, maxBytes, memory);
         SlotReader.Attempt attempt = share -> {
@@ -170,7 +171,7 @@ public final class TableScan {
         moveTo(cursor);
     }
 
-    private synchronized void moveTo(Cursor next) {
+    private synchronized void moveTo(@Nullable Cursor next) {
         if (releasesSnapshots && next != null) {
             reader.release(next.partition(), next.snapshot());
             cursor = Cursor.at(next.slots(), next.after());

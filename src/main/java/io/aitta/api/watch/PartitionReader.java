@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads one partition for a backup, as of the log index at which the primary serves the first read. That includes all
@@ -55,14 +56,14 @@ final class PartitionReader {
     private final ArrayDeque<BackupRecord> ready = new ArrayDeque<>();
 
     /** The log position as of which the partition is read; null until the first page has arrived. */
-    private BackupPosition position;
+    private @Nullable BackupPosition position;
 
     private final BackupEnd.Builder end = BackupEnd.newBuilder();
     /**
      * The cursor for the next page of the scan; null before the first page of a new scan, after the last page, and if
      * only changes are read.
      */
-    private ByteString next;
+    private @Nullable ByteString next;
 
     private String snapshot = "";
     /** The log index up to which changes were read. */

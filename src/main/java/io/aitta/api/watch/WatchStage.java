@@ -25,6 +25,7 @@ import org.apache.pekko.stream.stage.AsyncCallback;
 import org.apache.pekko.stream.stage.GraphStage;
 import org.apache.pekko.stream.stage.GraphStageLogic;
 import org.apache.pekko.stream.stage.TimerGraphStageLogic;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The stream source of one watch. It sends the changes of each partition in log order, and those of different
@@ -80,11 +81,11 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         /** The position up to which changes were sent, or were queued as responses. */
         WatchPosition position;
         /** The pending request to the partition; null if there is none. */
-        ChangeAccess.Asked pending;
+        ChangeAccess.@Nullable Asked pending;
         /** The number of the last request. Responses to earlier ones are ignored. */
         int request;
         /** Changes that have arrived and wait to be sent; null if there are none. */
-        Changes unsent;
+        @Nullable Changes unsent;
 
         PartitionWatch(WatchPosition position) {
             this.position = position;

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs a command about clients, subscriptions or replicas on every reachable node. An application that was written for
@@ -37,11 +38,11 @@ public final class RedisQueries {
         public final Services services;
 
         /** The client that has sent the command; null if it is connected to another node. */
-        public final Client localCaller;
+        public final @Nullable Client localCaller;
 
         private final Subscriber caller;
 
-        private Call(Services services, RedisQuery query, Client localCaller) {
+        private Call(Services services, RedisQuery query, @Nullable Client localCaller) {
             super(query.getArguments(0).toStringUtf8(), query.getArgumentsList());
             this.services = services;
             this.localCaller = localCaller;

@@ -11,6 +11,7 @@ import io.aitta.proto.v1.RedisMode;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Presents a table as a Redis master with replicas. SENTINEL, ROLE, HELLO and INFO all use this view, because clients
@@ -22,7 +23,7 @@ import java.util.Map;
  *     standalone
  * @param isCluster whether the table presents itself as a Redis Cluster
  */
-public record ReplicationView(Member master, List<Member> replicas, boolean allAreMasters, boolean isCluster) {
+public record ReplicationView(@Nullable Member master, List<Member> replicas, boolean allAreMasters, boolean isCluster) {
     /**
      * The constant that is reported as every replication offset. It is not 0, because the Lettuce client does not read
      * from a replica with offset 0.

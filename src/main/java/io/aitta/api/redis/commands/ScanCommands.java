@@ -28,6 +28,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Commands on all keys of a table. */
 public final class ScanCommands {
@@ -186,7 +187,7 @@ public final class ScanCommands {
         }
 
         /** Chooses the key once the sample is complete. The result is null if the table is empty. */
-        CompletionStage<ByteString> choose() {
+        CompletionStage<@Nullable ByteString> choose() {
             if (keys.isEmpty()) {
                 return CompletableFuture.completedFuture(null);
             }

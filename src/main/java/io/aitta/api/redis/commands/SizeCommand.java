@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The DBSIZE command. A partition's count is exact only if it has few keys, so a larger table must be scanned.
@@ -42,7 +43,7 @@ public final class SizeCommand {
      * The tables that are being scanned, by their first partition. The value is the result of the following scan, or null
      * while nobody waits for one. Guarded by {@code this}.
      */
-    private final Map<PartitionId, CompletableFuture<Long>> nextScans = new HashMap<>();
+    private final Map<PartitionId, @Nullable CompletableFuture<Long>> nextScans = new HashMap<>();
 
     /** @param estimates whether to reply with the estimate of a large table, instead of scanning it */
     public SizeCommand(boolean estimates) {

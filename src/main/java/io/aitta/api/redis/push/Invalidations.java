@@ -8,6 +8,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The invalidated keys that wait to be written to one connection, as a single message. If the client does not read and
@@ -55,7 +56,7 @@ public final class Invalidations {
     }
 
     /** Removes all pending invalidations, and returns them as one message; null if there are none. */
-    Reply poll() {
+    @Nullable Reply poll() {
         return isPending ? take() : null;
     }
 

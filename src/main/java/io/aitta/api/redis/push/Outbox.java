@@ -7,6 +7,7 @@ import io.aitta.api.redis.Reply;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -117,7 +118,7 @@ public final class Outbox {
      *
      * @param isBlocked whether the client is in a blocking command, in which case messages do not wait for its reply
      */
-    public Reply poll(boolean isBlocked) {
+    public @Nullable Reply poll(boolean isBlocked) {
         isWakePending.set(false);
         var invalidation = invalidations.poll();
         if (invalidation != null) {

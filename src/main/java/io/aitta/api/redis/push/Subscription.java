@@ -6,6 +6,7 @@ import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.kv.redis.Glob;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Subscriber;
+import org.jspecify.annotations.Nullable;
 
 /** One client's subscription to a channel or a pattern. */
 public final class Subscription {
@@ -32,7 +33,7 @@ public final class Subscription {
     final Kind kind;
     final ByteString name;
     /** The compiled {@link #name}; null unless this is a pattern subscription. */
-    final Glob pattern;
+    final @Nullable Glob pattern;
     /** The description under which all nodes count this subscription, for the result of PUBLISH in scripts. */
     final Subscriber counted;
 

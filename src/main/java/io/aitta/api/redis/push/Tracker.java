@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /** One connection's state from CLIENT TRACKING ON until OFF. Guarded by {@link Tracking}, unless stated otherwise. */
 public final class Tracker {
@@ -113,7 +114,7 @@ public final class Tracker {
         prefixes.addAll(added);
     }
 
-    private static ByteString overlapIn(NavigableSet<ByteString> all, ByteString prefix) {
+    private static @Nullable ByteString overlapIn(NavigableSet<ByteString> all, ByteString prefix) {
         var shorter = all.floor(prefix);
         if (shorter != null && prefix.startsWith(shorter)) {
             return shorter;

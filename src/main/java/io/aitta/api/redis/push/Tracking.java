@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Client-side caching: tells this node's clients when keys that they have read change. It follows the binlogs of their
@@ -148,7 +149,7 @@ public final class Tracking {
      *
      * @return null if there is nothing to wait for
      */
-    public CompletableFuture<?> invalidated(Client writer, List<Step> steps) {
+    public @Nullable CompletableFuture<?> invalidated(Client writer, List<Step> steps) {
         if (writer.tracker() == null) {
             return null;
         }

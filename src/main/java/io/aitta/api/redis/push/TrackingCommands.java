@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** The subcommands of CLIENT for client-side caching: see {@link Tracking}. */
 public final class TrackingCommands {
@@ -71,7 +72,7 @@ public final class TrackingCommands {
     }
 
     /** @param current the client's tracker; null if tracking is off */
-    private static Mode mode(Tracker current, Set<Mode> chosen, boolean hasPrefixes) {
+    private static Mode mode(@Nullable Tracker current, Set<Mode> chosen, boolean hasPrefixes) {
         boolean isBroadcast = chosen.contains(Mode.BCAST);
         if (hasPrefixes && !isBroadcast) {
             throw new RedisException("ERR PREFIX option requires BCAST mode to be enabled");
@@ -92,7 +93,7 @@ public final class TrackingCommands {
     }
 
     /** @param receiver the client that REDIRECT names; null without REDIRECT */
-    private static Plan turnOn(Request request, Mode mode, Client receiver, List<ByteString> prefixes) {
+    private static Plan turnOn(Request request, Mode mode, @Nullable Client receiver, List<ByteString> prefixes) {
         var client = request.client;
         var tracker = client.tracker() == null ? new Tracker(client, mode) : client.tracker();
         boolean isForAllKeys = mode == Mode.BCAST && prefixes.isEmpty();

@@ -18,6 +18,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,7 +76,7 @@ public final class ClientSocket {
     }
 
     /** Removes the next chunk of input; null if there is none. */
-    public byte[] read() {
+    public byte @Nullable [] read() {
         byte[] chunk = chunks.poll();
         if (chunk != null) {
             unreadChunkBytes.addAndGet(-chunk.length);

@@ -22,6 +22,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,7 +46,7 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     private final RoundExecutor rounds;
 
     /** The thread that is polling for I/O, and so counts as in the event loop; null between polls. */
-    private volatile Thread pollingThread;
+    private volatile @Nullable Thread pollingThread;
 
     private volatile boolean isShuttingDown;
 
@@ -154,7 +155,7 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
 
     /** Returns null, because the loop belongs to no group. */
     @Override
-    public EventLoopGroup parent() {
+    public @Nullable EventLoopGroup parent() {
         return null;
     }
 

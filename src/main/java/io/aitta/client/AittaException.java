@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Thrown when a call fails. After {@link Rejected} and {@link Unavailable} nothing has changed. After
@@ -19,9 +20,9 @@ public abstract sealed class AittaException extends RuntimeException {
 
     private final ErrorReason reason;
     /** The minimum delay before a retry; null if the error is not retryable. */
-    private final transient Duration retryAfter;
+    private final transient @Nullable Duration retryAfter;
 
-    private AittaException(ErrorReason reason, String message, Duration retryAfter, Throwable cause) {
+    private AittaException(ErrorReason reason, String message, @Nullable Duration retryAfter, @Nullable Throwable cause) {
         super(message, cause);
         this.reason = reason;
         this.retryAfter = retryAfter;
@@ -98,9 +99,9 @@ public abstract sealed class AittaException extends RuntimeException {
                 Kind kind,
                 ErrorReason reason,
                 String message,
-                Duration retryAfter,
+                @Nullable Duration retryAfter,
                 Map<String, String> metadata,
-                Throwable cause) {
+                @Nullable Throwable cause) {
             super(reason, message, retryAfter, cause);
             this.kind = kind;
             this.metadata = Map.copyOf(metadata);
@@ -162,7 +163,7 @@ public abstract sealed class AittaException extends RuntimeException {
          * @param retryAfter the minimum delay before a retry; null if none
          * @param cause null if there is none
          */
-        public Unavailable(ErrorReason reason, String message, Duration retryAfter, Throwable cause) {
+        public Unavailable(ErrorReason reason, String message, @Nullable Duration retryAfter, @Nullable Throwable cause) {
             super(reason, message, retryAfter == null ? Duration.ZERO : retryAfter, cause);
         }
 
@@ -176,7 +177,7 @@ public abstract sealed class AittaException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         /** @param cause null if there is none */
-        public OutcomeUnknown(String message, Throwable cause) {
+        public OutcomeUnknown(String message, @Nullable Throwable cause) {
             super(ErrorReason.OUTCOME_UNKNOWN, message, Duration.ZERO, cause);
         }
 

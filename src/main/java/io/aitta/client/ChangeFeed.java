@@ -16,6 +16,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A live feed of a table's changes, delivered at least once and in order for each key. When a node is lost, the feed
@@ -54,9 +55,9 @@ public final class ChangeFeed implements AutoCloseable {
     /** The position in the feed after the changes that were delivered. */
     private ByteString delivered;
     /** Completed when changes arrive; null if no caller is waiting. */
-    private CompletableFuture<Void> waiting;
+    private @Nullable CompletableFuture<Void> waiting;
     /** Why the feed has failed; null if it has not. */
-    private AittaException failure;
+    private @Nullable AittaException failure;
 
     /** Starts the feed. */
     ChangeFeed(String table, WatchTarget target, ByteString token, RetryingInvoker calls) {

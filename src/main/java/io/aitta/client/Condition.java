@@ -1,6 +1,7 @@
 package io.aitta.client;
 
 import com.google.protobuf.ByteString;
+import org.jspecify.annotations.Nullable;
 
 /** A condition on a key. It is checked atomically with the write, so that no read is needed before it. Immutable. */
 public final class Condition {
@@ -53,7 +54,7 @@ public final class Condition {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof Condition that && message.equals(that.message);
     }
 

@@ -3,6 +3,7 @@ package io.aitta.client;
 import io.aitta.proto.v1.ReadConsistency;
 import java.time.Duration;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** The consistency level of a read: which writes it must see, and therefore which replicas can serve it. Immutable. */
 public final class Consistency {
@@ -52,7 +53,7 @@ public final class Consistency {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof Consistency that
                 && level == that.level
                 && maxStalenessMillis == that.maxStalenessMillis;

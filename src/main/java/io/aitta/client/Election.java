@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Leader election: a {@link Mutex} whose holder publishes a value, such as its address. Immutable and thread-safe.
@@ -73,7 +74,7 @@ public final class Election {
      */
     private static final class Observer implements Consumer<Change> {
         private final Consumer<Optional<String>> listener;
-        private Optional<LockClaim> leader;
+        private @Nullable Optional<LockClaim> leader;
         private long version;
 
         Observer(Consumer<Optional<String>> listener, Optional<VersionedValue> current) {

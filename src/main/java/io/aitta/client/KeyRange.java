@@ -1,6 +1,7 @@
 package io.aitta.client;
 
 import com.google.protobuf.ByteString;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A range of a table's keys, in unsigned lexicographic byte order. A key must match the prefix, the hash tag and the
@@ -81,7 +82,7 @@ public final class KeyRange {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof KeyRange same && same.range.equals(range);
     }
 

@@ -11,13 +11,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** Reads multiple keys. A retry asks only for those that could not be read. */
 final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse, List<ReadOutcome>> {
     private final List<ByteString> keys;
     private final MultiGetRequest.Builder request;
     /** The outcome of each key; null until the first response. */
-    private final ReadOutcome[] outcomes;
+    private final @Nullable ReadOutcome[] outcomes;
     /** The indexes in {@link #keys} of the keys that the next attempt requests. */
     private int[] wanted;
 

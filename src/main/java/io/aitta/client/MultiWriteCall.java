@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes multiple entries. A retry sends all of them again, in the same order and with the same sequence number. The
@@ -33,11 +34,11 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
      * @param failed creates the outcome for an error
      */
     record Outcomes<R, O>(
-            Function<R, List<O>> of, Function<O, AittaException> failure, Function<AittaException, O> failed) {}
+            Function<R, List<O>> of, Function<O, @Nullable AittaException> failure, Function<AittaException, O> failed) {}
 
     private final Outcomes<R, O> convert;
     /** The outcome of each entry; null until the first response. */
-    private final List<O> outcomes;
+    private final List<@Nullable O> outcomes;
 
     private final Message.Builder request;
     /** The field of the request that has the entries. */
@@ -93,7 +94,7 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
         return Optional.ofNullable(again);
     }
 
-    private boolean mayRepeat(AittaException failure) {
+    private boolean mayRepeat(@Nullable AittaException failure) {
         return failure != null
                 && failure.retryAfter().isPresent()
                 && (ticket != null || !(failure instanceof OutcomeUnknown));
@@ -118,7 +119,7 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
     /**
      * Merges the outcomes of two attempts. Success is final, and an unknown outcome is replaced only by a definite one.
      */
-    private O merge(O before, O now, boolean isOutcomeUnknown) {
+    private O merge(@Nullable O before, O now, boolean isOutcomeUnknown) {
         AittaException failureBefore = before == null ? null : convert.failure().apply(before);
         if (before != null && failureBefore == null) {
             return before;

@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The content of one partition as of one log index, in records of about 256 KiB: see
@@ -23,7 +24,7 @@ public final class PartitionStream implements AutoCloseable {
     private static final int WINDOW = 8;
 
     /** Either a record or the end of the stream; exactly one field is non-null. */
-    private record Arrival(BackupRecord record, AittaException end) {}
+    private record Arrival(@Nullable BackupRecord record, @Nullable AittaException end) {}
 
     private final BlockingQueue<Arrival> arrivals = new LinkedBlockingQueue<>();
     private final Router router;

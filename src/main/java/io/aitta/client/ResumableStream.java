@@ -10,6 +10,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A server stream that survives the loss of a node. It is reopened after a backoff, possibly on another node, and
@@ -38,10 +39,10 @@ final class ResumableStream<Q, R> {
     private final ScheduledExecutorService timer;
     private final MethodDescriptor<Q, R> method;
     private final Supplier<Q> request;
-    private final Router.Place place;
+    private final Router.@Nullable Place place;
     private final Handler<R> handler;
 
-    private Connection connection;
+    private @Nullable Connection connection;
     /** The number of responses that were requested and not handled yet. */
     private int wanted;
 
@@ -59,7 +60,7 @@ final class ResumableStream<Q, R> {
             ScheduledExecutorService timer,
             MethodDescriptor<Q, R> method,
             Supplier<Q> request,
-            Router.Place place,
+            Router.@Nullable Place place,
             Handler<R> handler) {
         this.transport = transport;
         this.router = router;

@@ -13,6 +13,7 @@ import io.grpc.MethodDescriptor;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A call across all of its attempts. It builds the request for each attempt, and combines the replies into one result.
@@ -28,19 +29,19 @@ abstract class RetryableCall<Q, R, T> {
      */
     final IdempotencyLevel idempotency;
     /** The table and key by which the call is routed; null if any node will do. */
-    final Place place;
+    final @Nullable Place place;
 
     /** The call's sequence number in the write session; null for FAST writes and for calls that cannot write. */
-    final Sessions.Ticket ticket;
+    final Sessions.@Nullable Ticket ticket;
 
     /** Whether this is a write with {@link Acknowledgement#FAST}. */
     final boolean isFast;
 
     /** The consistency of a read; null for other calls. */
-    final Consistency consistency;
+    final @Nullable Consistency consistency;
 
     /** The fields common to all key operations; null for other calls. */
-    private final KvMethod fields;
+    private final @Nullable KvMethod fields;
 
     private final Message.Builder request;
 
@@ -100,7 +101,7 @@ abstract class RetryableCall<Q, R, T> {
     }
 
     /** Returns null if the reply has no header. */
-    final ResponseHeader header(R reply) {
+    final @Nullable ResponseHeader header(R reply) {
         return fields == null ? null : (ResponseHeader) fields.responseHeader().get((Message) reply);
     }
 

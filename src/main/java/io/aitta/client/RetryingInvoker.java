@@ -31,6 +31,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends calls: chooses the node, retries where that is safe and can help, and updates the router from the replies. A
@@ -103,7 +104,7 @@ final class RetryingInvoker {
     <Q, R> ResumableStream<Q, R> follow(
             MethodDescriptor<Q, R> method,
             Supplier<Q> request,
-            Router.Place place,
+            Router.@Nullable Place place,
             ResumableStream.Handler<R> handler) {
         runOnFirstCall();
         return new ResumableStream<>(transport, router, timer, method, request, place, handler);
@@ -178,7 +179,7 @@ final class RetryingInvoker {
         return header.build();
     }
 
-    private void learn(ResponseHeader header, Router.Place place) {
+    private void learn(@Nullable ResponseHeader header, Router.Place place) {
         if (header == null) {
             return; // not a key operation
         }

@@ -25,6 +25,7 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the node for each call, based on the latest topology that the client has seen: the node of the primary or of
@@ -53,7 +54,7 @@ final class Router {
          * The primary of each partition; null if unknown. Replies can update individual entries between topology
          * updates.
          */
-        final AtomicReferenceArray<Endpoint> primaries;
+        final AtomicReferenceArray<@Nullable Endpoint> primaries;
         /**
          * The replicas of each partition that are up, serve reads, and are in the client's zone. If the client has no
          * zone, all are here.
@@ -128,7 +129,7 @@ final class Router {
     }
 
     /** The map from slots to partitions of a table; null if the table is unknown. */
-    SlotMap slots(String table) {
+    @Nullable SlotMap slots(String table) {
         TableView known = view.tables.get(table);
         return known == null ? null : known.slots;
     }
@@ -159,7 +160,7 @@ final class Router {
      * @param place the table and key of the call; null for any node
      * @param tried the nodes that this call has tried; they are tried again if no others remain
      */
-    Endpoint pick(Place place, Preference preference, Set<Endpoint> tried) {
+    Endpoint pick(@Nullable Place place, Preference preference, Set<Endpoint> tried) {
         View known = view;
         probeAddresses(known);
         long now = nanos.getAsLong();
@@ -344,7 +345,7 @@ final class Router {
      * Returns the primary, or the nearest replica without a {@link #penalty} if the primary has a penalty
      * or is unknown. Null if there is neither.
      */
-    private Endpoint primaryOrReplica(TableView table, int partition, Set<Endpoint> tried, long now) {
+    private @Nullable Endpoint primaryOrReplica(TableView table, int partition, Set<Endpoint> tried, long now) {
         Endpoint primary = table.primaries.get(partition);
         if (primary != null && penalty(primary, tried, now) == 0) {
             return primary;
@@ -353,7 +354,7 @@ final class Router {
         return replica != null ? replica : primary;
     }
 
-    private Endpoint nearest(TableView table, int partition, Set<Endpoint> tried, long now) {
+    private @Nullable Endpoint nearest(TableView table, int partition, Set<Endpoint> tried, long now) {
         Endpoint found = fastest(table.near[partition], tried, now);
         found = found != null ? found : fastest(table.inRegion[partition], tried, now);
         return found != null ? found : fastest(table.far[partition], tried, now);
@@ -363,7 +364,7 @@ final class Router {
      * Returns the fastest node without a {@link #penalty}; null if there is none. Among equally fast nodes
      * it chooses at random, to spread the reads.
      */
-    private Endpoint fastest(Endpoint[] nodes, Set<Endpoint> tried, long now) {
+    private @Nullable Endpoint fastest(Endpoint[] nodes, Set<Endpoint> tried, long now) {
         Endpoint found = null;
         int start = nodes.length > 1 ? ThreadLocalRandom.current().nextInt(nodes.length) : 0;
         for (int i = 0; i < nodes.length; i++) {
@@ -380,7 +381,7 @@ final class Router {
      *
      * @param wanted the node to prefer in a tie; null to choose at random
      */
-    private Endpoint best(Endpoint[] all, Endpoint wanted, Set<Endpoint> tried, long now) {
+    private Endpoint best(Endpoint[] all, @Nullable Endpoint wanted, Set<Endpoint> tried, long now) {
         int start = ThreadLocalRandom.current().nextInt(all.length);
         Endpoint best = wanted != null ? wanted : all[start];
         for (int i = 0; i < all.length && penalty(best, tried, now) > 0; i++) {

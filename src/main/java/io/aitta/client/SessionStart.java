@@ -3,6 +3,7 @@ package io.aitta.client;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The start time of a write session, by the cluster's clock. The first write fetches it from a node. Writes that arrive
@@ -55,7 +56,7 @@ final class SessionStart {
      *
      * @param failure null if the fetch has succeeded
      */
-    void fetched(Long clusterMillis, Throwable failure) {
+    void fetched(Long clusterMillis, @Nullable Throwable failure) {
         if (failure != null) {
             abortFetch().forEach(write -> write.completeExceptionally(failure));
             return;
@@ -73,7 +74,7 @@ final class SessionStart {
         return writes;
     }
 
-    private synchronized CompletableFuture<Void> nextWaiting() {
+    private synchronized @Nullable CompletableFuture<Void> nextWaiting() {
         isKnown = waiting.isEmpty();
         return waiting.poll();
     }

@@ -10,6 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The newest log index of each partition that this client has seen in replies. A read with SESSION consistency sends
@@ -58,7 +59,7 @@ final class SessionWatermarks {
     }
 
     /** Adds the log positions of the given partitions to a request, or of all partitions if null. */
-    void addTo(RequestHeader.Builder header, String table, IntStream partitions) {
+    void addTo(RequestHeader.Builder header, String table, @Nullable IntStream partitions) {
         if (partitions == null) {
             positions.forEach((partition, position) -> {
                 if (partition.table().equals(table)) {

@@ -13,6 +13,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Watches the topology until the watch or the client is closed. Nodes send deltas, and the listener receives full
@@ -24,7 +25,7 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
     /** The last topology that the listener got; an empty one at first. */
     private volatile Topology delivered = Topology.getDefaultInstance();
     /** The last topology from the current stream. Null before its first message, which is a whole topology. */
-    private volatile Topology last;
+    private volatile @Nullable Topology last;
 
     /**
      * @param timer schedules reconnects. The watch stops once the timer is shut down

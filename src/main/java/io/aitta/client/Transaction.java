@@ -2,6 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.TransactionRequest;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Conditions and two lists of operations. If all conditions hold, the first list is executed, otherwise the second,
@@ -20,7 +21,7 @@ import io.aitta.proto.v1.TransactionRequest;
  */
 public final class Transaction {
     private final TransactionRequest request;
-    private final ByteString anyKey;
+    private final @Nullable ByteString anyKey;
 
     private Transaction(Builder builder) {
         request = builder.request.build();
@@ -42,7 +43,7 @@ public final class Transaction {
     }
 
     /** Returns one of the transaction's keys, for routing. Any key will do, because all are in the same partition. */
-    ByteString anyKey() {
+    @Nullable ByteString anyKey() {
         return anyKey;
     }
 
@@ -50,7 +51,7 @@ public final class Transaction {
     public static final class Builder {
         private final TransactionRequest.Builder request = TransactionRequest.newBuilder();
         /** The key that was added last; null while there are neither conditions nor operations. */
-        private ByteString anyKey;
+        private @Nullable ByteString anyKey;
 
         private Builder() {}
 

@@ -2,6 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.WatchRequest;
+import org.jspecify.annotations.Nullable;
 
 /** The part of a table that is watched. Immutable. */
 public final class WatchTarget {
@@ -49,7 +50,7 @@ public final class WatchTarget {
     }
 
     /** The routing target for the watched key; null for a prefix or a whole table. */
-    Router.Place place(String table) {
+    Router.@Nullable Place place(String table) {
         return isKey ? new Router.Place(table, name.toByteArray()) : null;
     }
 

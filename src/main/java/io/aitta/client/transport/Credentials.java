@@ -8,23 +8,24 @@ import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /** The TLS settings and the token of a client. Immutable. Never prints the token. */
 public final class Credentials {
     public static final Credentials NONE = new Credentials(null, null);
 
     /** Null if connections are not encrypted. */
-    private final SslContext tls;
+    private final @Nullable SslContext tls;
     /** Null if there is no token. */
-    private final String token;
+    private final @Nullable String token;
 
-    private Credentials(SslContext tls, String token) {
+    private Credentials(@Nullable SslContext tls, @Nullable String token) {
         this.tls = tls;
         this.token = token;
     }
 
     /** @param trusted a PEM file of trusted certificates; null for the JVM's default trust store */
-    public Credentials withTls(Path trusted) {
+    public Credentials withTls(@Nullable Path trusted) {
         try (var certificates = trusted == null ? null : Files.newInputStream(trusted)) {
             return new Credentials(
                     GrpcSslContexts.forClient().trustManager(certificates).build(), token);

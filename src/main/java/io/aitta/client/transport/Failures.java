@@ -19,6 +19,7 @@ import io.grpc.protobuf.StatusProto;
 import java.security.cert.CertificateExpiredException;
 import java.time.Duration;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Converts gRPC statuses and per-key errors to the three kinds of {@link AittaException}, by the rules in kv.proto. */
 public final class Failures {
@@ -50,7 +51,7 @@ public final class Failures {
      *
      * @param cause null if there is none
      */
-    static AittaException of(CallError error, boolean changes, Endpoint node, Throwable cause) {
+    static AittaException of(CallError error, boolean changes, Endpoint node, @Nullable Throwable cause) {
         Status.Code code = Status.fromCodeValue(error.getCode()).getCode();
         ErrorReason reason = error.getReason().isEmpty() ? reasonOf(code) : reasonNamed(error.getReason());
         String errorText = messageOf(error, code, reason);
@@ -139,7 +140,7 @@ public final class Failures {
         };
     }
 
-    private static Kind rejectionKind(Status.Code code) {
+    private static @Nullable Kind rejectionKind(Status.Code code) {
         return switch (code) {
             case INVALID_ARGUMENT, OUT_OF_RANGE -> Kind.BAD_INPUT;
             case NOT_FOUND -> Kind.NOT_FOUND;

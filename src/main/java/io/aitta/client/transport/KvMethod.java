@@ -8,6 +8,7 @@ import io.aitta.proto.v1.PipelineResult;
 import io.grpc.MethodDescriptor;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The fields of one method of {@code aitta.v1.Kv} that the client sets and reads in the same way for every method.
@@ -20,15 +21,15 @@ import java.util.concurrent.ConcurrentHashMap;
 public record KvMethod(
         ProtoField header,
         ProtoField table,
-        FieldDescriptor consistency,
+        @Nullable FieldDescriptor consistency,
         FieldDescriptor maxStaleness,
         ProtoField responseHeader,
-        ProtoField call,
-        ProtoField response) {
+        @Nullable ProtoField call,
+        @Nullable ProtoField response) {
     private static final Map<MethodDescriptor<?, ?>, KvMethod> ALL = new ConcurrentHashMap<>();
 
     /** Returns the fields of a method of the Kv service; null for a method of another service. */
-    public static KvMethod of(MethodDescriptor<?, ?> method) {
+    public static @Nullable KvMethod of(MethodDescriptor<?, ?> method) {
         KvMethod known = ALL.get(method);
         return known != null || !KvGrpc.SERVICE_NAME.equals(method.getServiceName())
                 ? known

@@ -22,6 +22,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The streaming session with one node. It is opened on demand, and reopened after a failure or reconnect. If no other
@@ -47,7 +48,7 @@ final class NodePipeline {
      * The pipelines to flush after this thread has handled the current response message, so that calls made from
      * callbacks are batched. Null if the thread is not handling a response.
      */
-    private static final ThreadLocal<List<NodePipeline>> GATHERING = new ThreadLocal<>();
+    private static final ThreadLocal<@Nullable List<NodePipeline>> GATHERING = new ThreadLocal<>();
 
     private final Endpoint node;
     private final Transport transport;
@@ -61,7 +62,7 @@ final class NodePipeline {
     private final AtomicInteger writing = new AtomicInteger();
 
     private final AtomicBoolean scheduled = new AtomicBoolean();
-    private volatile Session session;
+    private volatile @Nullable Session session;
     /**
      * Streaming sessions whose connection was replaced. They get no new calls, and are cancelled when their last call
      * has completed.
@@ -175,7 +176,7 @@ final class NodePipeline {
     }
 
     /** Removes the oldest call that waits to be sent; null if there is none. */
-    private PipelinedCall<?, ?> takeWaiting() {
+    private @Nullable PipelinedCall<?, ?> takeWaiting() {
         PipelinedCall<?, ?> call = waiting.poll();
         if (call != null) {
             waitingCount.decrementAndGet();
@@ -216,7 +217,7 @@ final class NodePipeline {
         private volatile long lastId;
 
         /** Why the stream was closed; null while it is open. */
-        private volatile CloseReason closeReason;
+        private volatile @Nullable CloseReason closeReason;
 
         void start() {
             stream.start(this, new Metadata());

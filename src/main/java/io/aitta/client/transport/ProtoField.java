@@ -5,6 +5,7 @@ import com.google.protobuf.Message;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An accessor for a singular, non-enum field of a generated message. Equivalent to protobuf's {@code getField} and
@@ -27,7 +28,7 @@ public final class ProtoField {
     }
 
     /** Returns null if messages of this type have no field with this name. */
-    static ProtoField of(Message message, String name) {
+    static @Nullable ProtoField of(Message message, String name) {
         var field = message.getDescriptorForType().findFieldByName(name);
         try {
             return field == null ? null : new ProtoField(message, field);

@@ -29,6 +29,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends one attempt of a call to one node. Key operations share one streaming session with each node, which costs much
@@ -138,7 +139,7 @@ public final class Transport implements AutoCloseable {
         ManagedChannel channel = connection.channel();
         var result = new CompletableFuture<R>();
         start(channel.newCall(method, options), request, 2, new ClientCall.Listener<R>() {
-            private R reply;
+            private @Nullable R reply;
 
             @Override
             public void onMessage(R message) {

@@ -16,6 +16,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The files of a continuous backup's log: a sequence of {@link LogBatch}es with consecutive numbers. Thread-safe.
@@ -285,7 +286,7 @@ public final class BackupLog {
         private long next;
 
         /** The file that has the next batch; null if it is not open. */
-        private InputStream in;
+        private @Nullable InputStream in;
 
         private Reader(Listing listing, long first, long last) {
             this.listing = listing;
@@ -298,7 +299,7 @@ public final class BackupLog {
          *
          * @throws Corrupt if the batch is missing or corrupt. The next call continues with the next file
          */
-        public LogBatch next() throws IOException {
+        public @Nullable LogBatch next() throws IOException {
             try {
                 return next > last ? null : readWhereverItIs();
             } catch (Corrupt corrupt) {

@@ -28,6 +28,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Appends the cluster's new changes to a {@link BackupLog}, one batch in each round. The shipper's positions in the
@@ -57,10 +58,10 @@ final class ChangeShipper implements AutoCloseable {
     private final PartitionPoller poller;
 
     /** Users and scripts that wait for the next batch; null if there are none. */
-    private final AtomicReference<ClusterData> clusterData = new AtomicReference<>();
+    private final AtomicReference<@Nullable ClusterData> clusterData = new AtomicReference<>();
 
     /** The end of the log; null until a batch has been read or written. */
-    private volatile Progress progress;
+    private volatile @Nullable Progress progress;
 
     private Topology newestTopology = Topology.getDefaultInstance();
     private boolean isLoaded;
@@ -94,7 +95,7 @@ final class ChangeShipper implements AutoCloseable {
     }
 
     /** The end of the log; null before the first successful {@link #ship}. */
-    Progress progress() {
+    @Nullable Progress progress() {
         return progress;
     }
 
@@ -305,7 +306,7 @@ final class ChangeShipper implements AutoCloseable {
         }
 
         /** @param outcome null if the partition was not read */
-        private void take(Request request, PartitionPoller.Outcome outcome) {
+        private void take(Request request, PartitionPoller.@Nullable Outcome outcome) {
             Id id = request.id();
             long before = completeUntil.getOrDefault(id, shippedUntil(id.table()));
             long until = before;
@@ -354,7 +355,7 @@ final class ChangeShipper implements AutoCloseable {
                             >= tuning.idleInterval().toMillis();
         }
 
-        private LogBatch batch(Optional<Gap> gap, ClusterData offered) throws IOException {
+        private LogBatch batch(Optional<Gap> gap, @Nullable ClusterData offered) throws IOException {
             boolean startsGroup = needsCheckpoint
                     || gap.isPresent()
                     || Math.abs(now - progress.newest().groupMillis())

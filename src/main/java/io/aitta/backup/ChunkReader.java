@@ -17,6 +17,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads one segment, record by record. It verifies the checksum of each record before returning it, and at the
@@ -39,7 +40,7 @@ public final class ChunkReader implements AutoCloseable {
     private final CRC32C whole = new CRC32C();
     private final BackupFormat format;
     private final BackupBegin begin;
-    private BackupEnd end;
+    private @Nullable BackupEnd end;
     private long events;
     private long counted;
     private long at;
@@ -126,7 +127,7 @@ public final class ChunkReader implements AutoCloseable {
     }
 
     /** Returns the next batch of events, which may be empty; null at the end of the file. */
-    public List<Event> next() throws IOException {
+    public @Nullable List<Event> next() throws IOException {
         if (end != null) {
             return null;
         }

@@ -23,6 +23,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Backs up a cluster until it is stopped: a log of all changes, and a full backup now and then. A restore takes the
@@ -99,13 +100,13 @@ public final class ContinuousBackup implements AutoCloseable {
     private final Listener listener;
     private final ChangeShipper shipper;
     private final CountDownLatch stopped = new CountDownLatch(1);
-    private final AtomicReference<Throwable> fatal = new AtomicReference<>();
+    private final AtomicReference<@Nullable Throwable> fatal = new AtomicReference<>();
 
     /** The newest full backup; null if there is none, or if it has not been looked up yet. */
-    private volatile Base base;
+    private volatile @Nullable Base base;
 
     /** The full backup in progress, or the last one; null before the first. */
-    private volatile BackupCreator creator;
+    private volatile @Nullable BackupCreator creator;
 
     /** The time after which the log has no corrupt group, in Unix milliseconds; 0 if no corrupt group was found. */
     private volatile long intactSinceMillis;
@@ -114,7 +115,7 @@ public final class ContinuousBackup implements AutoCloseable {
      * The users and scripts that were last offered to the shipper; null if they must be offered again even if they are
      * unchanged.
      */
-    private volatile ClusterData offered;
+    private volatile @Nullable ClusterData offered;
 
     private long mergedBefore;
     private long catalogMillis;

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The progress of one partition's backup, and which segment to read next. The state follows from the segments alone, so
@@ -38,13 +39,13 @@ final class CopyState {
     private Optional<Link> base;
 
     /** The position up to which the segments have all changes. Null before the first segment of a full backup. */
-    private BackupPosition reached;
+    private @Nullable BackupPosition reached;
 
     /**
      * The end record that gives the log position which the changes must reach: that of the latest snapshot or, in an
      * incremental backup, that of the first segment. Null before the first segment.
      */
-    private BackupEnd target;
+    private @Nullable BackupEnd target;
 
     /** The cursor at which the next segment of rows starts; empty if no more rows follow. */
     private ByteString cursor = ByteString.EMPTY;

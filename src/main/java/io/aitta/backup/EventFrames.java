@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Encodes changes as frames. A frame is its length (4 bytes, big-endian) and a compressed {@link BackupEvents}. */
 public final class EventFrames {
@@ -22,7 +23,7 @@ public final class EventFrames {
     }
 
     /** Returns the changes of the next frame; null at the end of the stream. */
-    public static List<Event> read(InputStream in) throws IOException {
+    public static @Nullable List<Event> read(InputStream in) throws IOException {
         byte[] length = in.readNBytes(Integer.BYTES);
         if (length.length == 0) {
             return null;

@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Searches the log of a continuous backup for the time of an accident: for changes that destroy many keys, or for all
@@ -150,7 +151,7 @@ public final class LogSearch {
         return Optional.of(new Result(Math.max(fromMillis, head.firstMillis()), end, findings()));
     }
 
-    private LogBatch next(BackupLog.Reader reader) throws IOException {
+    private @Nullable LogBatch next(BackupLog.Reader reader) throws IOException {
         while (true) {
             try {
                 return reader.next();

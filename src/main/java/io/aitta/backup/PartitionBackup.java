@@ -22,6 +22,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Copies partitions into files, segment by segment; {@link CopyState} decides what each segment has. After a retryable
@@ -258,7 +259,7 @@ final class PartitionBackup {
         }
 
         /** Checks that a record follows the protocol, so that a wrong response is never written to a file. */
-        private BackupBegin checked(BackupBegin begin, BackupRecord record, ReadPartitionRequest request) {
+        private BackupBegin checked(@Nullable BackupBegin begin, BackupRecord record, ReadPartitionRequest request) {
             boolean expected = begin == null
                     ? record.hasBegin() && matches(record.getBegin(), request)
                     : record.hasEvents()

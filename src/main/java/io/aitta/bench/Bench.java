@@ -15,6 +15,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs a benchmark once. Its clients have no threads: they run on the thread that delivers a response, and a timer
@@ -53,7 +54,7 @@ public final class Bench {
         var payloads = new Payloads(plan.valueBytes());
         int window = store.loadWindow(plan.valueBytes());
         var capacity = new Semaphore(window);
-        var failure = new AtomicReference<AittaException>();
+        var failure = new AtomicReference<@Nullable AittaException>();
         long begin = System.nanoTime();
         long last = begin;
         long before = 0;
@@ -84,7 +85,7 @@ public final class Bench {
     }
 
     /** Writes one key. It retries even if the outcome is unknown, because it writes the same value. */
-    private void load(long number, Payloads payloads, Semaphore capacity, AtomicReference<AittaException> failure) {
+    private void load(long number, Payloads payloads, Semaphore capacity, AtomicReference<@Nullable AittaException> failure) {
         ByteString value = payloads.value(number, ThreadLocalRandom.current().nextLong());
         WriteWindow.attempt(() -> store.load(Payloads.key(number), value).thenApply(done -> true), LOADING_TRIES)
                 .whenComplete((done, failed) -> {

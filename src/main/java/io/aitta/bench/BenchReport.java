@@ -3,6 +3,7 @@ package io.aitta.bench;
 import io.aitta.bench.Workload.Kind;
 import java.util.Map;
 import org.HdrHistogram.Histogram;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of a benchmark.
@@ -57,7 +58,7 @@ public record BenchReport(
      * @param errors the number of errors in this phase
      */
     public record IntervalReport(
-            Phase phase, double seconds, long done, double perSecond, Latencies latencies, long errors) {}
+            Phase phase, double seconds, long done, double perSecond, @Nullable Latencies latencies, long errors) {}
 
     public enum Phase {
         LOAD,

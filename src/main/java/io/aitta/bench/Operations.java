@@ -16,6 +16,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Runs the operations of a workload, and counts their results. Thread-safe. */
 final class Operations {
@@ -162,7 +163,7 @@ final class Operations {
     }
 
     /** Returns the name of the write's error reason; null if the key was written. */
-    private static String error(WriteOutcome outcome) {
+    private static @Nullable String error(WriteOutcome outcome) {
         return outcome instanceof WriteOutcome.Failed failed
                 ? failed.error().reason().name()
                 : null;
@@ -171,7 +172,7 @@ final class Operations {
     // ---- results
 
     /** Returns the error if the value that was read is wrong or missing; otherwise null. */
-    private String checkValue(long number, VersionedValue found, long due) {
+    private @Nullable String checkValue(long number, @Nullable VersionedValue found, long due) {
         if (found == null) {
             span.statsAt(due).missing.increment();
             return plan.verify() && !keys.mayBeMissing(number) ? LOST : null;
@@ -179,7 +180,7 @@ final class Operations {
         return plan.verify() && !payloads.isOf(number, found.bytes()) ? WRONG_VALUE : null;
     }
 
-    private void count(Kind kind, long due, String error) {
+    private void count(Kind kind, long due, @Nullable String error) {
         LatencyStats stats = span.statsAt(due);
         if (error == null) {
             stats.done(kind, System.nanoTime() - due);

@@ -23,6 +23,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLHandshakeException;
+import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
@@ -262,7 +263,7 @@ public final class S3Storage implements BackupStorage {
         private final List<CompletableFuture<CompletedPart>> parts = new ArrayList<>();
 
         /** The id of the open multipart upload; null if none is open. */
-        private String uploadId;
+        private @Nullable String uploadId;
 
         PartUpload(String name) {
             this.name = name;
@@ -340,7 +341,7 @@ public final class S3Storage implements BackupStorage {
          * @param request sends the request, with the given value of If-None-Match, or without that header if the value
          *     is null
          */
-        private boolean ifAbsent(Consumer<String> request) {
+        private boolean ifAbsent(Consumer<@Nullable String> request) {
             return call("write", name, () -> {
                 try {
                     request.accept("*");

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /** The position from which a {@link Pump} can be resumed, and the file that stores it. Not thread-safe. */
 public final class Checkpoint {
@@ -20,14 +21,14 @@ public final class Checkpoint {
     public record State(String what, int database, byte[] cursor, long sinkBytes, Totals totals) {}
 
     /** The file that stores the state; null if the run cannot be resumed. */
-    private final Sidecar<State> file;
+    private final @Nullable Sidecar<State> file;
 
     private State state;
     private boolean hasAdvanced;
     private long intervalNanos = Duration.ofSeconds(1).toNanos();
     private long savedNanos = System.nanoTime();
 
-    private Checkpoint(Sidecar<State> file, State state) {
+    private Checkpoint(@Nullable Sidecar<State> file, State state) {
         this.file = file;
         this.state = state;
     }

@@ -8,13 +8,14 @@ import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads comma-separated rows. The first line names the columns, in any order. The columns key and value are required.
  */
 final class CsvReader implements RowReader {
     private final CsvParser csv;
-    private final List<String> columns;
+    private final @Nullable List<String> columns;
     private long line;
 
     CsvReader(InputStream in) throws IOException {
@@ -39,7 +40,7 @@ final class CsvReader implements RowReader {
     }
 
     @Override
-    public Row next() throws IOException {
+    public @Nullable Row next() throws IOException {
         if (columns == null) {
             return null;
         }
@@ -58,7 +59,7 @@ final class CsvReader implements RowReader {
     }
 
     /** Returns the fields of the next row that is not blank; null at the end. */
-    private List<String> fields() throws IOException {
+    private @Nullable List<String> fields() throws IOException {
         var fields = new ArrayList<String>();
         do {
             fields.clear();

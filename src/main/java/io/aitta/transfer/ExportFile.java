@@ -12,6 +12,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The sink of an export to a file or a stream. A resumed export truncates the file to the size in its checkpoint,
@@ -22,14 +23,14 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
 
     private final OutputStream out;
     /** The file that {@code out} writes to; null for a stream. */
-    private final FileChannel file;
+    private final @Nullable FileChannel file;
 
     private final RowFormat format;
     private final Checkpoint checkpoint;
     private ByteArrayOutputStream buffer = new ByteArrayOutputStream();
     private long flushedBytes;
 
-    private ExportFile(OutputStream out, FileChannel file, RowFormat format, Checkpoint checkpoint) {
+    private ExportFile(OutputStream out, @Nullable FileChannel file, RowFormat format, Checkpoint checkpoint) {
         this.out = out;
         this.file = file;
         this.format = format;

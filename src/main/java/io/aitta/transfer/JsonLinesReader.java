@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Reads one JSON object from each line. Blank lines and unknown fields are ignored. */
 final class JsonLinesReader implements RowReader {
@@ -34,7 +35,7 @@ final class JsonLinesReader implements RowReader {
     }
 
     @Override
-    public Row next() throws IOException {
+    public @Nullable Row next() throws IOException {
         for (int length = readLine(); length >= 0; length = readLine()) {
             int from = start;
             start = Math.min(end, from + length + 1);

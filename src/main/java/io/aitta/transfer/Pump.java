@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Moves rows from a source to a sink. This is the loop that import, export and restore share. A bounded number of
@@ -75,7 +76,7 @@ public final class Pump<O> {
     private final Set<ByteString> keys = new HashSet<>();
 
     private Totals totals;
-    private O lastOrigin;
+    private @Nullable O lastOrigin;
 
     /** What {@link #lastOrigin} has added to the totals. It is taken back if a later row with that origin fails. */
     private Totals lastCount;
@@ -224,7 +225,7 @@ public final class Pump<O> {
         checkpoint.save();
     }
 
-    private void settled(O origin, Row row, Boolean written, AittaException error) {
+    private void settled(O origin, Row row, Boolean written, @Nullable AittaException error) {
         keys.remove(row.key());
         if (error != null) {
             fail(new Failure<>(origin, row.offset(), error.getMessage(), Optional.of(error)));

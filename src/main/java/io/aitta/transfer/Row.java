@@ -15,6 +15,7 @@ import java.util.OptionalLong;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A key with its string, or with a part of its collection.
@@ -107,7 +108,7 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
      * @param field returns the text of a column; null if the row does not have it
      * @throws InvalidRowException if a field is invalid
      */
-    static Row of(UnaryOperator<String> field) {
+    static Row of(UnaryOperator<@Nullable String> field) {
         String key = field.apply(RowFormat.KEY);
         String value = field.apply(RowFormat.VALUE);
         if (key == null) {
@@ -130,7 +131,7 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
                 : new Row(keyBytes, type, offset(field.apply(RowFormat.OFFSET)), elements(value, decode), remaining);
     }
 
-    private static long offset(String text) {
+    private static long offset(@Nullable String text) {
         if (text != null && !text.matches("\\d{0,18}")) {
             throw new InvalidRowException("offset is a whole number from 0, not '" + text + "'");
         }
@@ -157,7 +158,7 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         }
     }
 
-    private static ByteString decode(String name, String text, String encodingName, UnaryOperator<String> field) {
+    private static ByteString decode(String name, String text, String encodingName, UnaryOperator<@Nullable String> field) {
         String encoding = field.apply(encodingName);
         if (encoding == null || encoding.isEmpty() || encoding.equals(UTF_8)) {
             return ByteString.copyFrom(text, StandardCharsets.UTF_8);
@@ -173,7 +174,7 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
     }
 
     /** @param remaining null or empty if the key never expires */
-    private static OptionalLong millis(String remaining) {
+    private static OptionalLong millis(@Nullable String remaining) {
         if (remaining == null || remaining.isEmpty()) {
             return OptionalLong.empty();
         }

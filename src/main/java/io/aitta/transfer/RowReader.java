@@ -1,6 +1,7 @@
 package io.aitta.transfer;
 
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /** Reads rows, one at a time. Not thread-safe. */
 interface RowReader {
@@ -10,7 +11,7 @@ interface RowReader {
      * @throws Row.InvalidRowException if the row is invalid; the next call reads the row after it
      * @throws IOException if nothing more can be read
      */
-    Row next() throws IOException;
+    @Nullable Row next() throws IOException;
 
     /** The one-based line number at which the last row started. */
     long line();

@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Combines the writes of a bulk load into MultiSet requests, which cost client and node less than a request for each
@@ -112,7 +113,7 @@ public final class SetBatcher {
     }
 
     /** @param failure null if the key was written */
-    private static void complete(Write write, Throwable failure) {
+    private static void complete(Write write, @Nullable Throwable failure) {
         if (failure == null) {
             write.result.complete(null);
         } else {

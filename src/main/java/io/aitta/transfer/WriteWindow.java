@@ -11,6 +11,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A bounded window of in-flight writes. Results are delivered in submission order. Writes are retried after retryable
@@ -57,7 +58,7 @@ public final class WriteWindow<T> {
      * @param bytes the size of what is written
      * @param then receives the result and null, or null and the error of the last attempt
      */
-    public void add(long bytes, Supplier<CompletionStage<T>> write, BiConsumer<T, AittaException> then) {
+    public void add(long bytes, Supplier<CompletionStage<T>> write, BiConsumer<@Nullable T, @Nullable AittaException> then) {
         awaitCapacity(bytes);
         pending.add(new Pending<>(bytes, write, write.get(), then));
         pendingBytes += bytes;

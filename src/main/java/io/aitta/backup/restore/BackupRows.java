@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.time.InstantSource;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** The keys of one table in a backup. The stored rows of a collection are decoded into elements. Not thread-safe. */
 final class BackupRows implements Pump.Source<BackupRows.Key> {
@@ -35,7 +36,7 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
     private final Replay replay;
 
     /** The collection whose rows are arriving; null if there is none. */
-    private Event collection;
+    private @Nullable Event collection;
 
     private ElementCodec codec;
     private RowSplitter parts;

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.Options;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
@@ -54,7 +55,7 @@ final class ChangeReplay {
     private final Closer resources = Closer.create();
 
     /** The temporary database; null until it is needed. */
-    private ReplayedRows database;
+    private @Nullable ReplayedRows database;
 
     /**
      * @param temporary the directory in which the database is created
@@ -230,10 +231,10 @@ final class ChangeReplay {
          * The event that was read ahead and not returned yet, because it belongs to a later collection; null if there
          * is none.
          */
-        private Event ahead;
+        private @Nullable Event ahead;
 
         /** The rows of the packed collection whose key comes next; null if there is none. */
-        private Event packed;
+        private @Nullable Event packed;
 
         private boolean isExhausted;
         private long elements;
@@ -276,7 +277,7 @@ final class ChangeReplay {
         }
 
         /** Returns the next rows of this key; null if it has no more. */
-        private Event next(ByteString key) throws IOException {
+        private @Nullable Event next(ByteString key) throws IOException {
             if (packed != null && packed.getKey().equals(key)) {
                 Event part = packed;
                 packed = null;

@@ -22,6 +22,7 @@ import java.util.NavigableSet;
 import java.util.TreeSet;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A temporary file with the changes for one range of slots, which a restore has taken from a {@link BackupLog}. The
@@ -35,7 +36,7 @@ final class ChangeSpool {
     private final NavigableSet<Integer> cuts = new TreeSet<>();
 
     /** Null while there are no changes. */
-    private Path file;
+    private @Nullable Path file;
 
     private long events;
     private long bytes;
@@ -104,7 +105,7 @@ final class ChangeSpool {
             private Iterator<Event> frame = Collections.emptyIterator();
 
             @Override
-            public Event next() throws IOException {
+            public @Nullable Event next() throws IOException {
                 while (!frame.hasNext()) {
                     var changes = EventFrames.read(in);
                     if (changes == null) {

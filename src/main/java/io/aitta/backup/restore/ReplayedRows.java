@@ -10,6 +10,7 @@ import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
 import java.util.HashMap;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
@@ -170,7 +171,7 @@ final class ReplayedRows implements AutoCloseable {
     }
 
     /** The last event of the key; null if the key does not exist. */
-    private Event find(ByteString key) throws RocksDBException, IOException {
+    private @Nullable Event find(ByteString key) throws RocksDBException, IOException {
         byte[] row = database.get(row(KEYS, key));
         return row == null ? null : Event.parseFrom(row);
     }

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /** Reads either the rows or the changes of a partition's file, across its segments. Not thread-safe. */
 final class SegmentEvents implements EventReader {
@@ -21,7 +22,7 @@ final class SegmentEvents implements EventReader {
     private Segment segment;
 
     /** Null unless a segment is open. */
-    private ChunkReader reader;
+    private @Nullable ChunkReader reader;
 
     private long reportedBytes;
 
@@ -36,7 +37,7 @@ final class SegmentEvents implements EventReader {
     }
 
     @Override
-    public Event next() throws IOException {
+    public @Nullable Event next() throws IOException {
         while (!events.hasNext()) {
             if (reader == null) {
                 if (!segments.hasNext()) {

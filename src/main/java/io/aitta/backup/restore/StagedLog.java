@@ -31,6 +31,7 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The part of a {@link BackupLog} that a restore applies on top of a backup. The log is ordered by time, and a restore
@@ -173,15 +174,15 @@ final class StagedLog implements Closeable {
     private final Map<String, StagedTable> selected = new TreeMap<>();
 
     /** The tables of the batch being read, by name. Null until a batch has listed them, and after a corrupt one. */
-    private Map<String, LoggedTable> current;
+    private @Nullable Map<String, LoggedTable> current;
 
     private Optional<ClusterData> clusterData = Optional.empty();
 
     /** The error of the first log file that could not be read; null if there is none. */
-    private Corrupt corrupt;
+    private @Nullable Corrupt corrupt;
 
     /** The directory for the temporary files; null until a file is needed. */
-    private ScratchDirectory scratch;
+    private @Nullable ScratchDirectory scratch;
 
     private int files;
 
@@ -249,7 +250,7 @@ final class StagedLog implements Closeable {
      * Returns the next batch that can be read; null at the end. A corrupt file is skipped, and reported later only if
      * its changes are needed: the backup may have them, or they may be after the restored time.
      */
-    private LogBatch next(BackupLog.Reader reader) throws IOException {
+    private @Nullable LogBatch next(BackupLog.Reader reader) throws IOException {
         while (true) {
             try {
                 return reader.next();

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
@@ -32,8 +33,8 @@ final class FollowedPrimary implements AutoCloseable {
      *
      * @param slots the slots of the shard, in the notation of {@link RedisCluster}; null for a single server
      */
-    record Progress(String slots, String replicationId, Position applied) {
-        static Progress start(String slots) {
+    record Progress(@Nullable String slots, String replicationId, Position applied) {
+        static Progress start(@Nullable String slots) {
             return new Progress(slots, ReplicationLink.NO_HISTORY, new Position(Follower.START, 0, 0));
         }
     }
@@ -41,11 +42,11 @@ final class FollowedPrimary implements AutoCloseable {
     /** The index of this primary among the import's sources. Each partition stores one position for each source. */
     final int source;
 
-    private final String slots;
+    private final @Nullable String slots;
     private final RangeSet<Integer> slotSet;
 
     /** The Redis Cluster that the shard belongs to; null for a single server. */
-    private final RedisCluster cluster;
+    private final @Nullable RedisCluster cluster;
 
     String replicationId;
 
@@ -63,14 +64,14 @@ final class FollowedPrimary implements AutoCloseable {
     private RedisAddress address;
 
     // Both are null while there is no connection to the primary.
-    private ReplicationLink link;
-    private ReplicationLag lag;
+    private @Nullable ReplicationLink link;
+    private @Nullable ReplicationLag lag;
 
     private long writtenNanos;
     private long deletedNanos;
 
     /** @param cluster null for a single server */
-    FollowedPrimary(int source, Progress progress, RedisAddress seed, RedisCluster cluster) {
+    FollowedPrimary(int source, Progress progress, RedisAddress seed, @Nullable RedisCluster cluster) {
         this.source = source;
         this.cluster = cluster;
         address = seed;
@@ -114,12 +115,12 @@ final class FollowedPrimary implements AutoCloseable {
     }
 
     /** The replication link; null while there is no connection to the primary. */
-    ReplicationLink link() {
+    @Nullable ReplicationLink link() {
         return link;
     }
 
     /** The measurement of this primary's lag; null while there is no connection to the primary. */
-    ReplicationLag lag() {
+    @Nullable ReplicationLag lag() {
         return lag;
     }
 

@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The keys in one snapshot of a partition, or one key, as {@code ReadPartition} sends them. The events are buffered in
@@ -224,7 +225,7 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         }
 
         /** The current event; null after the last. */
-        Event event() throws IOException {
+        @Nullable Event event() throws IOException {
             while (eventIndex == events.size() && position < size) {
                 events = BackupEvents.parseFrom(take(take(Integer.BYTES).getInt()))
                         .getEventsList();
@@ -247,7 +248,7 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         }
 
         /** Returns the next row, and moves past it; null if the next row does not belong to this key. */
-        HashField nextRow(ByteString key) throws IOException {
+        @Nullable HashField nextRow(ByteString key) throws IOException {
             while (hasRowsOf(key)) {
                 if (rowIndex < event().getFieldsCount()) {
                     return event().getFields(rowIndex++);

@@ -15,6 +15,7 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.DefaultJedisSocketFactory;
@@ -30,7 +31,7 @@ import redis.clients.jedis.JedisClientConfig;
  * @param ca a PEM file with the certificate authority for TLS; null for the system's certificate authorities
  */
 public record RedisAddress(
-        boolean tls, String user, String password, String host, int port, Optional<Integer> database, Path ca) {
+        boolean tls, @Nullable String user, @Nullable String password, String host, int port, Optional<Integer> database, @Nullable Path ca) {
     private static final Pattern URL = Pattern.compile(
             "redis(?<tls>s)?://(?:(?:(?<user>[^:]+)?:)?(?<password>.+)?@)?(?<host>[\\w.-]+|\\[[\\w:.]+])"
                     + "(?::(?<port>\\d{1,5}))?(?:/(?<database>\\d{1,9})?)?");
@@ -42,7 +43,7 @@ public record RedisAddress(
     }
 
     /** @throws IllegalArgumentException with a message that does not show the password */
-    public static RedisAddress parse(String url, String defaultPassword, Path ca) {
+    public static RedisAddress parse(String url, @Nullable String defaultPassword, @Nullable Path ca) {
         var parts = URL.matcher(url);
         if (!parts.matches()) {
             throw new IllegalArgumentException(
@@ -58,7 +59,7 @@ public record RedisAddress(
                 ca);
     }
 
-    private static Optional<String> decoded(String part) {
+    private static Optional<String> decoded(@Nullable String part) {
         return Optional.ofNullable(part)
                 .map(text -> URLDecoder.decode(text.replace("+", "%2B"), StandardCharsets.UTF_8));
     }

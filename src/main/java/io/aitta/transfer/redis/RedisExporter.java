@@ -44,6 +44,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Copies a table into a database of Redis, and keeps it up to date. Each partition is copied from one snapshot. Then, in
@@ -120,7 +121,7 @@ public final class RedisExporter {
     // succeeded.
     private RedisDatabase redis;
     private PartitionRows snapshot;
-    private ExportState state;
+    private @Nullable ExportState state;
 
     private long bytes;
     private int retries;

@@ -42,6 +42,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisException;
 
@@ -113,8 +114,8 @@ public final class RedisFollower {
     private String run = UUID.randomUUID().toString();
     private boolean isCluster;
     private long failed;
-    private ByteString lastFailedKey;
-    private List<FollowedPrimary.Progress> saved;
+    private @Nullable ByteString lastFailedKey;
+    private @Nullable List<FollowedPrimary.Progress> saved;
     private long savedNanos;
     private long checkedNanos;
     private volatile boolean stopped;
@@ -176,7 +177,7 @@ public final class RedisFollower {
         return tables.values().stream().map(FollowedTable::name).toList();
     }
 
-    private ImportResult run(Progress progress, boolean finishes) throws IOException {
+    private ImportResult run(@Nullable Progress progress, boolean finishes) throws IOException {
         try (var links = Closer.create()) {
             links.register(() -> {
                 for (var primary : primaries) {

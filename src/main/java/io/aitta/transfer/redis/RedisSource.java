@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.exceptions.JedisDataException;
 
@@ -44,7 +45,7 @@ final class RedisSource implements AutoCloseable {
     private static final long MISSING = -2;
 
     /** A RESP2 reply as Jedis returns it: bytes, a number, a list, null or an error. */
-    private record Reply(Object value) {
+    private record Reply(@Nullable Object value) {
         List<Reply> list() {
             return ((List<?>) value).stream().map(Reply::new).toList();
         }
@@ -74,7 +75,7 @@ final class RedisSource implements AutoCloseable {
          * Treats this reply as a map, and returns the value of a field; {@code absent} if the value is nil, or if this
          * version of Redis does not have the field.
          */
-        Reply field(String name, Object absent) {
+        Reply field(String name, @Nullable Object absent) {
             return Lists.partition(list(), 2).stream()
                     .filter(pair -> pair.get(0).text().equals(name) && pair.get(1).value != null)
                     .map(pair -> pair.get(1))

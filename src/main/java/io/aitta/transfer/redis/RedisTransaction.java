@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What Redis has done atomically, as read from its replication stream: a command, a MULTI or a script. Redis replicates
@@ -33,7 +34,7 @@ final class RedisTransaction {
     private int database;
     private boolean isOpen;
     private boolean isFromWriter;
-    private String slotMove;
+    private @Nullable String slotMove;
 
     private RedisTransaction(RedisAddress address, Set<Integer> followed, int database) {
         this.address = address;

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
@@ -21,7 +22,7 @@ final class ReplicationLag implements AutoCloseable {
     /** The samples whose offset is not applied yet, oldest first. */
     private final ArrayDeque<Sample> pending = new ArrayDeque<>();
 
-    private RedisSource source;
+    private @Nullable RedisSource source;
     private long sampledNanos = System.nanoTime() - INTERVAL.toNanos();
     private long reachedNanos = sampledNanos;
     private long writeCounter = -1;
@@ -29,7 +30,7 @@ final class ReplicationLag implements AutoCloseable {
     private long behindBytes;
 
     /** The reason why the last sample failed; null if it succeeded. */
-    private String problem;
+    private @Nullable String problem;
 
     ReplicationLag(RedisAddress address) {
         this.address = address;

@@ -8,6 +8,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A pipe through a temporary file, whose writer never waits for its reader. The file is truncated whenever the reader
@@ -19,7 +20,7 @@ final class Spool extends InputStream {
     private long writePosition;
 
     /** The exception that the reader gets after the last byte; null while more bytes may come. */
-    private IOException end;
+    private @Nullable IOException end;
 
     Spool(Path directory) throws IOException {
         file = FileChannel.open(

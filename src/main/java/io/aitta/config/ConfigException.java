@@ -1,5 +1,7 @@
 package io.aitta.config;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * An invalid setting, option, port or directory. The message says what is wrong and how to fix it, and is printed
  * without a stack trace.
@@ -11,7 +13,7 @@ public sealed class ConfigException extends RuntimeException permits ResourceUna
         super(message);
     }
 
-    public ConfigException(String message, Throwable cause) {
+    public ConfigException(@Nullable String message, @Nullable Throwable cause) {
         super(message, cause);
     }
 }

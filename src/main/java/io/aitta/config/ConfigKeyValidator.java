@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jline.utils.Levenshtein;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -60,7 +61,7 @@ final class ConfigKeyValidator {
         }
     }
 
-    private void check(ConfigValue given, ConfigValue known, String path) {
+    private void check(ConfigValue given, @Nullable ConfigValue known, String path) {
         if (RETIRED.containsKey(path)) {
             LoggerFactory.getLogger(ConfigKeyValidator.class)
                     .warn(

@@ -1,5 +1,7 @@
 package io.aitta.config;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The configuration may be right, but the machine cannot provide what it asks for: a port or directory is used by
  * another process, or a directory is corrupt or not writable.
@@ -11,7 +13,7 @@ public final class ResourceUnavailableException extends ConfigException {
         super(message);
     }
 
-    public ResourceUnavailableException(String message, Throwable cause) {
+    public ResourceUnavailableException(@Nullable String message, @Nullable Throwable cause) {
         super(message, cause);
     }
 }

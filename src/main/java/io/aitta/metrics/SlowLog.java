@@ -6,6 +6,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.util.LinkedList;
 import java.util.List;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** A bounded log of the node's most recent slow requests. Thread-safe. */
 public final class SlowLog {
@@ -24,7 +25,7 @@ public final class SlowLog {
      * @param id increases by one with each request
      * @param command the Redis command; null for requests of other ports, and after {@link #forgetCommands}
      */
-    public record Entry(long id, SlowRequest request, Command command) {
+    public record Entry(long id, SlowRequest request, @Nullable Command command) {
         private boolean isCommandOf(Predicate<String> tables) {
             return command != null && tables.test(command.table);
         }
@@ -78,7 +79,7 @@ public final class SlowLog {
     }
 
     /** @param command the details for SLOWLOG; null unless the request is a Redis command */
-    public synchronized void add(SlowRequest request, Command command) {
+    public synchronized void add(SlowRequest request, @Nullable Command command) {
         entered.increment();
         newestFirst.addFirst(new Entry(nextId++, request, command));
         trim();

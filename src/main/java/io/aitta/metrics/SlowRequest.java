@@ -1,6 +1,7 @@
 package io.aitta.metrics;
 
 import io.aitta.common.NodeId;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A slow request, recorded on completion. It contains no value, and only a prefix of the key.
@@ -22,7 +23,7 @@ public record SlowRequest(
         String key,
         long nanos,
         String outcome,
-        WriteStages stages,
+        @Nullable WriteStages stages,
         String requestId,
         String traceId) {
     /**

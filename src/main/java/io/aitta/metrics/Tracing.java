@@ -20,6 +20,7 @@ import io.opentelemetry.sdk.trace.samplers.Sampler;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Exports a span for each traced request, and one for each stage of a write, by OTLP over HTTP. Off unless an endpoint
@@ -35,11 +36,11 @@ public final class Tracing implements AutoCloseable {
     private static final Duration LAST_SPANS = Duration.ofSeconds(2);
 
     /** Null if tracing is disabled. */
-    private final SdkTracerProvider provider;
+    private final @Nullable SdkTracerProvider provider;
 
-    private final Tracer tracer;
+    private final @Nullable Tracer tracer;
 
-    private Tracing(SdkTracerProvider provider) {
+    private Tracing(@Nullable SdkTracerProvider provider) {
         this.provider = provider;
         this.tracer = provider == null ? null : provider.get("io.aitta");
     }
@@ -90,7 +91,7 @@ public final class Tracing implements AutoCloseable {
      * @param traceparent the request's W3C {@code traceparent} header, already validated; null if there is none
      * @param failed whether the request failed because of the cluster, not because of the client
      */
-    public void ended(SlowRequest request, String traceparent, boolean failed) {
+    public void ended(SlowRequest request, @Nullable String traceparent, boolean failed) {
         long endNanos = TimeUnit.MILLISECONDS.toNanos(request.wallMillis());
         long startNanos = endNanos - request.nanos();
         Span span = tracer.spanBuilder(request.operation())
@@ -132,7 +133,7 @@ public final class Tracing implements AutoCloseable {
         return startNanos + nanos;
     }
 
-    private static Context parent(String traceparent) {
+    private static Context parent(@Nullable String traceparent) {
         if (traceparent == null) {
             return Context.root();
         }

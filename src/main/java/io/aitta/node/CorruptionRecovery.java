@@ -22,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,7 +62,7 @@ final class CorruptionRecovery implements AutoCloseable {
      * The decision to rebuild. Null until the peers have confirmed that it is safe; from then on, the replicas stay
      * suspended.
      */
-    private Rebuild decided;
+    private @Nullable Rebuild decided;
 
     private volatile boolean closed;
 

@@ -13,6 +13,7 @@ import java.util.function.Supplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.CoordinatedShutdown;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,7 +67,7 @@ final class Lifecycle implements AutoCloseable {
     private final List<AutoCloseable> opened = new ArrayList<>();
 
     /** Null until {@link #started}. */
-    private ActorSystem<Void> system;
+    private @Nullable ActorSystem<Void> system;
 
     /** Registers the node's actor system. {@link #awaitEnd} returns when that system has terminated. */
     void started(ActorSystem<Void> system) {

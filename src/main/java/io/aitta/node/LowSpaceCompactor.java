@@ -3,6 +3,7 @@ package io.aitta.node;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,7 +20,7 @@ final class LowSpaceCompactor {
     private final NodeStorage storage;
     private final long reserveBytes;
     private boolean hasDeletedSetAside;
-    private Thread thread;
+    private @Nullable Thread thread;
     private long beganAtNanos;
 
     LowSpaceCompactor(NodeStorage storage, long reserveBytes) {

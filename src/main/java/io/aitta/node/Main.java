@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import sun.misc.Signal;
@@ -106,7 +107,7 @@ public final class Main {
      * Rejects an unknown value of AITTA_LOG_FORMAT. Otherwise aitta-logback.xml, which reads the variable too, would
      * log nothing.
      */
-    static void checkLogFormat(String format) {
+    static void checkLogFormat(@Nullable String format) {
         if (format != null && !LOG_FORMATS.contains(format)) {
             throw new ConfigException(
                     "AITTA_LOG_FORMAT is '" + format + "' in the environment; it can be plain (the default) or json");

@@ -33,6 +33,7 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Metrics that are read from the node's state on each scrape: queues, replicas, the topology. Only values that are
@@ -51,7 +52,7 @@ final class NodeMeters {
     private final TopologySource messages;
     private final Map<Move.Outcome, Counter> finishedMoves = new EnumMap<>(Move.Outcome.class);
     /** Ids of the finished moves in the last topology that {@link #countEndedMoves} got; null before the first one. */
-    private Set<Long> countedMoves;
+    private @Nullable Set<Long> countedMoves;
 
     NodeMeters(MeterRegistry registry, NodeId self, TopologySource messages) {
         this.registry = registry;

@@ -32,6 +32,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -63,8 +64,8 @@ final class NodeStorage implements AutoCloseable {
     private final Path storeDir;
     private final Path scratchDir;
 
-    private Journal journal;
-    private RocksStore store;
+    private @Nullable Journal journal;
+    private @Nullable RocksStore store;
 
     private NodeStorage(Settings settings, DataDirectory directory, JournalMetrics metrics, LocalReplicas replicas) {
         this.settings = settings;

@@ -31,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the tables in the store of a stopped node as backup records, without its journal. This is the way out for a
@@ -128,7 +129,7 @@ public final class StoredTables implements AutoCloseable {
         private long bytesLeft;
         private boolean hasBegun;
         private boolean hasMoreRows = true;
-        private ByteString after;
+        private @Nullable ByteString after;
         private long events;
 
         private Records(PartitionId id, ReadPartitionRequest request, ReplicaStore.View view) {

@@ -31,6 +31,7 @@ import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.PreRestart;
 import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The orchestrator changes the topology, one change at a time: it decides the change, writes it to {@code _meta}
@@ -57,9 +58,9 @@ final class ActiveOrchestrator extends Phase {
     private boolean windowPassed;
 
     // The commands that the reconciler wants to write; null if there are none.
-    private List<TopologyCommand> reconciled;
+    private @Nullable List<TopologyCommand> reconciled;
     // The change that is being written; null if there is none.
-    private Work work;
+    private @Nullable Work work;
 
     /** Whether the sender of the admin command in {@link #work} already got a response, because its deadline came. */
     private boolean hasResponded;
@@ -246,7 +247,7 @@ final class ActiveOrchestrator extends Phase {
      * Removes and returns the most urgent work: registrations, then reports of primaries, then the reconciler's
      * commands, then admin commands. Null if there is no work.
      */
-    private Work takeWork() {
+    private @Nullable Work takeWork() {
         if (!registrations.isEmpty()) {
             NodeId first = registrations.keySet().iterator().next();
             return new Work.Register(registrations.remove(first));

@@ -3,6 +3,7 @@ package io.aitta.orchestrator;
 import io.aitta.orchestrator.OrchestratorMessage.Change;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The queue of change requests. When the queue is full, further requests are rejected immediately. Not thread-safe.
@@ -61,7 +62,7 @@ final class ChangeQueue {
     }
 
     /** The next request, or null if the queue is empty. */
-    Waiting poll() {
+    @Nullable Waiting poll() {
         return waiting.poll();
     }
 

@@ -5,6 +5,7 @@ import io.aitta.orchestrator.MetaStore.Written;
 import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.proto.record.v1.EpochRecord;
 import io.aitta.topology.Topology;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes one change to {@code _meta}, and continues until the outcome is certain.
@@ -19,12 +20,12 @@ final class ChangeWriter {
 
     private final SharedState shared;
     // The change that is being written, and the topology that results from it. Both are null if there is none.
-    private EpochRecord change;
-    private Topology after;
+    private @Nullable EpochRecord change;
+    private @Nullable Topology after;
     // Whether a write of this change has had an unknown outcome, so that the change may have taken effect.
     private boolean isUndecided;
     // The rejection of the last write; null while a write or a look-up is running.
-    private Written.Rejected rejection;
+    private Written.@Nullable Rejected rejection;
     private boolean isAborted;
     private String obstacle = NO_RESPONSE;
 
@@ -53,7 +54,7 @@ final class ChangeWriter {
      * @return the rejection if the change will never be written; null if it may have been written: the writer then
      *     continues
      */
-    Written.Rejected abort() {
+    Written.@Nullable Rejected abort() {
         if (mayHaveHappened()) {
             isAborted = true;
             return null;

@@ -41,6 +41,7 @@ import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.cluster.typed.JoinSeedNodes;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 
 /**
@@ -104,7 +105,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     }
 
     /** @param result null if the probe itself has failed */
-    private record Probed(String address, PortProbe.Result result, Throwable failure) implements Message {}
+    private record Probed(String address, PortProbe.@Nullable Result result, @Nullable Throwable failure) implements Message {}
 
     /**
      * Where the node looks for its cluster.

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.UUID;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The phase in which the orchestrator discovers its cluster. Each node reports the cluster that it remembers, and
@@ -17,7 +18,7 @@ import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
  */
 final class DiscoveringOrchestrator extends Phase {
     // When a node first reported a previous cluster; null until then.
-    private Long firstMemoryNanos;
+    private @Nullable Long firstMemoryNanos;
 
     DiscoveringOrchestrator(SharedState shared) {
         super(shared);

@@ -21,6 +21,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The phase in which the orchestrator reads the topology from {@code _meta}, retrying until it succeeds. If
@@ -33,7 +34,7 @@ final class LoadingOrchestrator extends Phase {
 
     private KnownCluster cluster;
     // The first topology, while it is being written; otherwise null.
-    private Topology initial;
+    private @Nullable Topology initial;
     private String obstacle = "the topology is being read";
 
     LoadingOrchestrator(SharedState shared, KnownCluster cluster) {

@@ -13,6 +13,7 @@ import io.aitta.topology.reconciler.Reconciler;
 import java.util.List;
 import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
+import org.jspecify.annotations.Nullable;
 
 /** Messages to the orchestrator. A deadline is sent as the time that is left, because clocks differ. */
 public sealed interface OrchestratorMessage {
@@ -83,7 +84,7 @@ public sealed interface OrchestratorMessage {
      *
      * @param failure null if the decision succeeded; otherwise {@code actions} is null
      */
-    record Reconciled(Reconciler.Actions actions, Throwable failure) implements OrchestratorMessage {}
+    record Reconciled(Reconciler.@Nullable Actions actions, @Nullable Throwable failure) implements OrchestratorMessage {}
 
     record Performed(NodeId node, List<Declined> declined) implements OrchestratorMessage {}
 

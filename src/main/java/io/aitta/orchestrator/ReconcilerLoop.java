@@ -30,6 +30,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the {@link Reconciler}: gives it the topology, the nodes' states and the reports of the partitions that it
@@ -100,12 +101,12 @@ final class ReconcilerLoop {
     // kept, because it includes the older ones.
     private final Map<Class<?>, TopologyCommand> waiting = new LinkedHashMap<>();
     // The result of the last decision; null before the first one.
-    private Reconciler.Actions last;
+    private Reconciler.@Nullable Actions last;
     // The epochs of the topologies that the last decision and the running one are about.
     private long lastEpoch;
     private long decidingEpoch;
     // The cached usage of the nodes; null before the first decision.
-    private Measurement measurement;
+    private @Nullable Measurement measurement;
 
     /** Whether the topology, a node's health or a report has changed since the last decision began. */
     private boolean hasNewInput = true;

@@ -20,6 +20,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Registers its node with the orchestrator, and learns which cluster the node belongs to. It resends its hello until it
@@ -44,9 +45,9 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
     // The record of the cluster that is on disk; empty if the node has never joined one.
     private Optional<KnownCluster> known;
     // The newest record of the cluster; null if there is none. It is on disk too, unless a write is in progress.
-    private KnownCluster learned;
+    private @Nullable KnownCluster learned;
     // The record of the cluster according to the last topology received; null before the first topology.
-    private KnownCluster seen;
+    private @Nullable KnownCluster seen;
     private boolean isListed;
     private List<RemovedNodeRecord> removedOnDisk;
     private Optional<NodeId> orchestratorNode;

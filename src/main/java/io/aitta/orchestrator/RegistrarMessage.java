@@ -4,6 +4,7 @@ import io.aitta.config.CborMessage;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
+import org.jspecify.annotations.Nullable;
 
 /** Messages to a node's registrar. */
 public sealed interface RegistrarMessage {
@@ -27,7 +28,7 @@ public sealed interface RegistrarMessage {
     record TopologyStored(Topology topology) implements RegistrarMessage {}
 
     /** @param failure null if the cluster is on disk */
-    record Remembered(KnownCluster cluster, Throwable failure) implements RegistrarMessage {}
+    record Remembered(KnownCluster cluster, @Nullable Throwable failure) implements RegistrarMessage {}
 
     record RememberAgain() implements RegistrarMessage {}
 }

@@ -23,6 +23,7 @@ import org.apache.pekko.cluster.ddata.typed.javadsl.Replicator;
 import org.apache.pekko.cluster.ddata.typed.javadsl.ReplicatorMessageAdapter;
 import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.util.ByteString;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Spreads the topology as one register of Distributed Data. The orchestrator writes it to all nodes at once, and gossip
@@ -58,7 +59,7 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
     private record CacheNow() implements Message {}
 
     /** @param failure null if the topology is on disk */
-    private record Cached(Topology topology, Throwable failure) implements Message {}
+    private record Cached(Topology topology, @Nullable Throwable failure) implements Message {}
 
     private final TopologyView view;
     private final ClusterFile clusterFile;

@@ -2,6 +2,7 @@ package io.aitta.security;
 
 import io.aitta.proto.v1.User;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Authenticates and authorizes the requests of all ports. Thread-safe, never blocks. */
 @FunctionalInterface
@@ -33,7 +34,7 @@ public interface Authorizer {
      *     missing
      * @throws AccessDenied if there is no token, or it is unknown; with the reason STARTING if the node cannot tell yet
      */
-    Principal caller(String authorization);
+    Principal caller(@Nullable String authorization);
 
     /** The users in this node's token file, one for each line, without their token hashes. */
     default List<User> tokenFileUsers() {

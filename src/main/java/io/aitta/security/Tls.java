@@ -24,6 +24,7 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates TLS connections with certificates from files. The files may be replaced while the node runs: after
@@ -135,7 +136,7 @@ public final class Tls {
     }
 
     /** Returns null if there are no authorities, because the other side then presents no certificate. */
-    private static TrustManager[] trustManagers(List<X509Certificate> authorities)
+    private static TrustManager @Nullable [] trustManagers(List<X509Certificate> authorities)
             throws GeneralSecurityException, IOException {
         if (authorities.isEmpty()) {
             return null;

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Accepts the tokens of a token file and those of the cluster's users. Both can be replaced at any time, which also
@@ -85,7 +86,7 @@ public final class TokenAuthorizer implements Authorizer {
     }
 
     @Override
-    public Principal caller(String authorization) {
+    public Principal caller(@Nullable String authorization) {
         if (authorization == null || authorization.isBlank()) {
             throw new AccessDenied(
                     ErrorReason.NO_TOKEN, "this node requires a token: send the header 'authorization: Bearer TOKEN'");

@@ -22,6 +22,7 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
@@ -77,7 +78,7 @@ public final class AittaExtension
      */
     private int users;
     /** The running nodes and their client; null while no test or test class uses them. */
-    private volatile Running running;
+    private volatile @Nullable Running running;
 
     /** @param cleanups the actions to run when the last test or test class has finished, the newest first */
     private record Running(Deployment nodes, AittaClient client, Deque<Runnable> cleanups) {}

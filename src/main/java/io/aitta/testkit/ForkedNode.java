@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A node in a separate JVM, which a test can kill, pause and restart. It runs {@code aitta serve} from the test's class
@@ -54,9 +55,9 @@ public class ForkedNode {
     private final Path logFile;
     private volatile NodePorts ports;
     private volatile List<String> command;
-    private volatile Process process;
+    private volatile @Nullable Process process;
     private volatile boolean isPaused;
-    private ManagedChannel channel;
+    private @Nullable ManagedChannel channel;
 
     /** Chooses free ports, but starts nothing. Tests get their nodes from {@link AittaExtension#nodes()}. */
     protected ForkedNode(String id, String host, Path dataDir, Path logFile) {

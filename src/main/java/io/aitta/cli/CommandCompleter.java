@@ -7,6 +7,7 @@ import org.jline.reader.Candidate;
 import org.jline.reader.Completer;
 import org.jline.reader.LineReader;
 import org.jline.reader.ParsedLine;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -128,12 +129,12 @@ final class CommandCompleter implements Completer {
         }
     }
 
-    private static Candidate candidate(String word, String description) {
+    private static Candidate candidate(String word, @Nullable String description) {
         return new Candidate(word, word, null, description, null, null, true);
     }
 
     /** Returns the first line of a description, shortened to fit; null if there is none. */
-    private static String first(String[] description) {
+    private static @Nullable String first(String[] description) {
         if (description.length == 0) {
             return null;
         }

@@ -6,6 +6,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Caches the names of tables or nodes for completion, so that the user never waits for the cluster. Names that are
@@ -20,7 +21,7 @@ final class NameCache {
     private final LongSupplier nanoClock;
     private final AtomicBoolean fetching = new AtomicBoolean();
     /** The most recently fetched names; null before the first response. */
-    private volatile Response response;
+    private volatile @Nullable Response response;
 
     /** @param cluster fetches the names without blocking */
     NameCache(Supplier<CompletionStage<List<String>>> cluster, LongSupplier nanoClock) {

@@ -26,6 +26,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -68,7 +69,7 @@ final class QuickstartCommand extends CliCommand {
             names = "--data-dir",
             paramLabel = "D",
             description = "Keep the data in this directory, one subdirectory for each node: D/n1, D/n2, ...")
-    private Path dataDir;
+    private @Nullable Path dataDir;
 
     @Option(
             names = "--base-port",

@@ -28,6 +28,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
@@ -49,9 +50,9 @@ final class RedisPrompt implements AutoCloseable {
 
     private final IoStreams io;
     private final Clients clients;
-    private Socket socket;
+    private @Nullable Socket socket;
     private InputStream in;
-    private String table;
+    private @Nullable String table;
 
     RedisPrompt(IoStreams io, Clients clients) {
         this.io = io;

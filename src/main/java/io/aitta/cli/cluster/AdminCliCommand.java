@@ -19,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -135,7 +136,7 @@ abstract class AdminCliCommand extends CliCommand {
                 names = "--if-epoch",
                 paramLabel = "E",
                 description = "Reject with STALE_EPOCH if the topology is no longer at this epoch.")
-        private Long epoch;
+        private @Nullable Long epoch;
 
         OptionalLong expected() {
             check(epoch);
@@ -147,7 +148,7 @@ abstract class AdminCliCommand extends CliCommand {
          *
          * @param epoch null if none is given
          */
-        static void check(Long epoch) {
+        static void check(@Nullable Long epoch) {
             if (epoch != null && epoch < 1) {
                 throw CommandException.badInput("an epoch is 1 or more, not " + epoch);
             }
@@ -165,7 +166,7 @@ abstract class AdminCliCommand extends CliCommand {
                 description =
                         "With --wait: the longest time to wait, such as 30s or 2h (default: no limit). After it, the "
                                 + "exit code is 1 and the work continues.")
-        private Duration within;
+        private @Nullable Duration within;
 
         boolean isGiven() {
             if (within != null && !wait) {

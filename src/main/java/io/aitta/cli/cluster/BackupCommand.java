@@ -36,6 +36,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -120,7 +121,7 @@ final class BackupCommand extends CommandGroup {
                 paramLabel = "N",
                 description = "Then delete all but the newest N backups and those that they need, and make every Nth "
                         + "backup a full one (default: delete none).")
-        private Integer keep;
+        private @Nullable Integer keep;
 
         @Option(names = "--full", description = "Make a full backup, even if there are earlier ones.")
         private boolean full;
@@ -143,7 +144,7 @@ final class BackupCommand extends CommandGroup {
                 names = "--interval",
                 paramLabel = "TIME",
                 description = "With --follow: how often changes are shipped, 100ms to 1m (default: 2s).")
-        private Duration interval;
+        private @Nullable Duration interval;
 
         @Option(
                 names = "--retention",
@@ -151,7 +152,7 @@ final class BackupCommand extends CommandGroup {
                 description =
                         "With --follow: for how long each point in time stays restorable, such as 7d; at least 1h. "
                                 + "Older backups and changes are deleted (default: delete none).")
-        private Duration retention;
+        private @Nullable Duration retention;
 
         @Mixin
         private ProgressMixin progress;
@@ -376,7 +377,7 @@ final class BackupCommand extends CommandGroup {
                 arity = "0..1",
                 paramLabel = "NUMBER",
                 description = "The number of the backup, as 'backup list' prints it (default: the newest).")
-        private Integer number;
+        private @Nullable Integer number;
 
         @Override
         int run(BackupRepository backups) throws IOException {

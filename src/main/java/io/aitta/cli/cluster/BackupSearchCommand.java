@@ -16,6 +16,7 @@ import java.time.format.DateTimeParseException;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -44,13 +45,13 @@ final class BackupSearchCommand extends BackupCommand.BackupFilesCommand {
             names = "--from",
             paramLabel = "TIME",
             description = "The start of the period, such as 2026-11-20T10:15:00Z (default: an hour before its end).")
-    private String from;
+    private @Nullable String from;
 
     @Option(names = "--to", paramLabel = "TIME", description = "The end of the period (default: the newest change).")
-    private String to;
+    private @Nullable String to;
 
     @Option(names = "--key", paramLabel = "KEY", description = "List the changes of this key.")
-    private String key;
+    private @Nullable String key;
 
     @Option(names = "--hex", description = "The key is hexadecimal.")
     private boolean hex;
@@ -74,7 +75,7 @@ final class BackupSearchCommand extends BackupCommand.BackupFilesCommand {
                 .set("findings", Json.array(result.findings(), BackupSearchCommand::json)));
     }
 
-    private static OptionalLong millis(String option, String time) {
+    private static OptionalLong millis(String option, @Nullable String time) {
         try {
             return time == null
                     ? OptionalLong.empty()

@@ -27,6 +27,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -109,7 +110,7 @@ final class BenchCommand extends CliCommand {
             names = "--distribution",
             paramLabel = "D",
             description = "The distribution of keys: uniform, zipfian or latest (default: the workload's).")
-    private String distribution;
+    private @Nullable String distribution;
 
     @Option(names = "--duration", paramLabel = "TIME", description = "The time to measure (default: 10s).")
     private Duration duration = Duration.ofSeconds(10);
@@ -125,7 +126,7 @@ final class BenchCommand extends CliCommand {
             names = "--target",
             paramLabel = "RATE",
             description = "The operations a second of all clients together (default: no limit).")
-    private Double target;
+    private @Nullable Double target;
 
     @Mixin
     private ReadMixin reads;
@@ -140,13 +141,13 @@ final class BenchCommand extends CliCommand {
     private boolean ordered;
 
     @Option(names = "--partitions", paramLabel = "N", description = "For a new table (default: 1).")
-    private Integer partitions;
+    private @Nullable Integer partitions;
 
     @Option(names = "--replicas", paramLabel = "R", description = "For a new table (default: the cluster's).")
-    private Integer replicas;
+    private @Nullable Integer replicas;
 
     @Option(names = "--load", negatable = true, description = "Write all keys first (default: if the workload reads).")
-    private Boolean load;
+    private @Nullable Boolean load;
 
     @Option(
             names = "--verify",
@@ -290,7 +291,7 @@ final class BenchCommand extends CliCommand {
         }
     }
 
-    private void checkMatches(String option, Integer wanted, int actual) {
+    private void checkMatches(String option, @Nullable Integer wanted, int actual) {
         if (wanted != null && wanted != actual) {
             throw CommandException.badInput(option + " is " + wanted + ", but table " + Text.quote(tableName())
                     + " exists already and has " + actual + "; drop it, or name another with -t");

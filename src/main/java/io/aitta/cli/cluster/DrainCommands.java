@@ -11,6 +11,7 @@ import io.aitta.proto.v1.Node;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -99,7 +100,7 @@ final class DrainCommands {
                 names = "--replacement",
                 paramLabel = "NODE",
                 description = "The node that gets the replicas, as far as zones allow (default: all other nodes).")
-        private String replacement;
+        private @Nullable String replacement;
 
         @Mixin
         private WaitMixin waiting;

@@ -15,6 +15,7 @@ import io.aitta.proto.v1.Traffic;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -37,7 +38,7 @@ import picocli.CommandLine.Option;
 @JsonResponse(GetInfoResponse.class)
 final class InfoCommand extends AdminCliCommand {
     @Option(names = "--node", paramLabel = "NODE", description = "Only this node.")
-    private String node;
+    private @Nullable String node;
 
     @Mixin
     private FollowMixin follow;

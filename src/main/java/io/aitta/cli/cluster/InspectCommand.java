@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -96,10 +97,10 @@ final class InspectCommand extends CommandGroup {
                 names = "--partition",
                 paramLabel = "TABLE/N",
                 description = "Check only this partition, and print its entries.")
-        private String partition;
+        private @Nullable String partition;
 
         @Option(names = "--from", paramLabel = "INDEX", description = "Print entries from this log index on.")
-        private Long from;
+        private @Nullable Long from;
 
         @Option(
                 names = "--limit",

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -37,22 +38,22 @@ final class JoinCommand extends CliCommand {
             names = "--node-id",
             paramLabel = "ID",
             description = "The name of the new node (default: the next free one).")
-    private String nodeId;
+    private @Nullable String nodeId;
 
     @Option(
             names = "--host",
             paramLabel = "H",
             description = "The address of the new machine (default: a placeholder).")
-    private String host;
+    private @Nullable String host;
 
     @Option(
             names = "--data-dir",
             paramLabel = "D",
             description = "The directory for its data (default: a placeholder).")
-    private String dataDir;
+    private @Nullable String dataDir;
 
     @Option(names = "--zone", paramLabel = "Z", description = "The zone of the new node.")
-    private String zone;
+    private @Nullable String zone;
 
     @Override
     public Integer call() {

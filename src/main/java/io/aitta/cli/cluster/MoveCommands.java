@@ -16,6 +16,7 @@ import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.TransferPrimaryResponse;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -129,20 +130,20 @@ final class MoveCommands {
     static final class MigrateCommand extends StartMoveCommand {
         // The parameters are declared optional, because picocli would otherwise require them for 'migrate cancel' too.
         @Parameters(index = "0", arity = "0..1", paramLabel = "TABLE", description = "The table.")
-        private String table;
+        private @Nullable String table;
 
         @Parameters(
                 index = "1",
                 arity = "0..1",
                 paramLabel = "PARTITION",
                 description = "The number of the partition, from 0.")
-        private Integer partition;
+        private @Nullable Integer partition;
 
         @Parameters(index = "2", arity = "0..1", paramLabel = "FROM", description = "The node that loses the replica.")
-        private String from;
+        private @Nullable String from;
 
         @Parameters(index = "3", arity = "0..1", paramLabel = "TO", description = "The node that gets the replica.")
-        private String to;
+        private @Nullable String to;
 
         @Override
         MigrateResponse begin() {

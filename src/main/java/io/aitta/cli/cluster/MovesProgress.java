@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Displays the progress of migrations. A terminal gets a table of the running migrations, and a log gets a line for
@@ -27,7 +28,7 @@ final class MovesProgress {
      * The ids of the migrations that are known to have finished. Null before the first response, whose finished
      * migrations are not reported because they are old.
      */
-    private Set<Long> ended;
+    private @Nullable Set<Long> ended;
 
     MovesProgress(ProgressDisplay display) {
         this.display = display;

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -41,7 +42,7 @@ final class NodeRemoveCommand extends AdminCliCommand.ForNode {
             paramLabel = "TIME",
             description = "With --drain: the longest time to wait (default: no limit). After it, the exit code is 1 "
                     + "and the drain continues.")
-    private Duration within;
+    private @Nullable Duration within;
 
     @Option(names = "--force", description = "The node is down and lost for good, with its data.")
     private boolean force;

@@ -14,6 +14,7 @@ import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.RecoverPartitionRequest;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -52,7 +53,7 @@ final class PartitionCommand extends CommandGroup {
                 arity = "0..1",
                 paramLabel = "TABLE",
                 description = "Only the partitions of this table; the same as --table.")
-        private String name;
+        private @Nullable String name;
 
         @Option(names = "--live", description = "Show the present state of each replica, for at most 4096 partitions.")
         private boolean live;

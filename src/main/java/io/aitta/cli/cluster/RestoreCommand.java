@@ -21,6 +21,7 @@ import java.time.format.DateTimeParseException;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -56,7 +57,7 @@ final class RestoreCommand extends AdminCliCommand {
     private String location;
 
     @Option(names = "--as", paramLabel = "NAME", description = "The new name of the table; needs --table.")
-    private String as;
+    private @Nullable String as;
 
     @Option(
             names = "--until",
@@ -64,13 +65,13 @@ final class RestoreCommand extends AdminCliCommand {
             description = "The state to restore: a time, such as 2026-11-20T10:15:00Z, if the backups have the changes "
                     + "until then, which 'backup show' tells for a continuous backup; or the number of a backup "
                     + "(default: the newest backup, with all changes that a continuous backup has shipped since).")
-    private String until;
+    private @Nullable String until;
 
     @Option(
             names = "--partitions",
             paramLabel = "N",
             description = "The number of partitions of new sharded tables, 1 to 256 (default: as before).")
-    private Integer partitions;
+    private @Nullable Integer partitions;
 
     @Option(names = "--overwrite", description = "Delete the data of existing tables.")
     private boolean overwrite;

@@ -14,6 +14,7 @@ import java.util.Locale;
 import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -36,7 +37,7 @@ import picocli.CommandLine.Option;
 @JsonResponse(GetSlowLogResponse.class)
 final class SlowLogCommand extends AdminCliCommand {
     @Option(names = "--node", paramLabel = "NODE", description = "Only requests that this node received.")
-    private String node;
+    private @Nullable String node;
 
     @Option(names = "--limit", paramLabel = "N", description = "The maximum number to print, 1 to 1000 (default: 100).")
     private int limit = 100;

@@ -27,6 +27,7 @@ import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TableStatus;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -67,7 +68,7 @@ final class TableCommand extends CommandGroup {
         private String name;
 
         @Option(names = "--partitions", paramLabel = "N", description = "Split in advance: 1 to 256 (default: 1).")
-        private Integer partitions;
+        private @Nullable Integer partitions;
 
         @Option(names = "--single-partition", description = "Never split, and allow transactions on any keys.")
         private boolean singlePartition;
@@ -83,7 +84,7 @@ final class TableCommand extends CommandGroup {
                 paramLabel = "R",
                 description =
                         "Replicas of each partition: 1 to 7, at most the number of nodes up (default: the cluster's).")
-        private Integer replicas;
+        private @Nullable Integer replicas;
 
         @Mixin
         private TableOptionsMixin options;
@@ -113,7 +114,7 @@ final class TableCommand extends CommandGroup {
     }
 
     /** Builds a create-table request. Null arguments select the cluster's defaults. */
-    static CreateTableRequest.Builder createRequest(String name, Integer partitions, Integer replicas) {
+    static CreateTableRequest.Builder createRequest(String name, @Nullable Integer partitions, @Nullable Integer replicas) {
         var request = CreateTableRequest.newBuilder().setName(name);
         if (partitions != null) {
             Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
@@ -267,20 +268,20 @@ final class TableCommand extends CommandGroup {
                 names = "--default-ttl",
                 paramLabel = "TIME",
                 description = "The time to live of keys that are set without one, such as 30s or 7d; or never.")
-        private String timeToLive;
+        private @Nullable String timeToLive;
 
         @Option(
                 names = "--default-consistency",
                 paramLabel = "LEVEL",
                 completionCandidates = Levels.class,
                 description = "The consistency of reads that do not choose one: strong, session or eventual.")
-        private String consistency;
+        private @Nullable String consistency;
 
         @Option(
                 names = "--max-value-size",
                 paramLabel = "SIZE",
                 description = "The largest value, such as 4096 (bytes) or 64KiB; 0: the cluster's limit.")
-        private String maxValueSize;
+        private @Nullable String maxValueSize;
 
         @Option(
                 names = "--redis-mode",
@@ -288,7 +289,7 @@ final class TableCommand extends CommandGroup {
                 completionCandidates = Modes.class,
                 description = "What Redis clients see: auto (a cluster only if the table is sharded), cluster, or"
                         + " standalone (every node is a master, for a load balancer).")
-        private String redisMode;
+        private @Nullable String redisMode;
 
         boolean isGiven() {
             return timeToLive != null || consistency != null || maxValueSize != null || redisMode != null;

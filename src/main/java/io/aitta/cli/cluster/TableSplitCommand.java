@@ -10,6 +10,7 @@ import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.PlannedPartition;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.SplitTableResponse;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -33,7 +34,7 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
     private static final int BAR_WIDTH = 24;
 
     @Option(names = "--partitions", paramLabel = "N", description = "The number to reach, at most 256.")
-    private Integer partitions;
+    private @Nullable Integer partitions;
 
     @Option(names = "--cancel", description = "Cancel the requested splits that have not begun.")
     private boolean cancel;

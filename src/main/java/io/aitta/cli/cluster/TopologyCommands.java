@@ -8,6 +8,7 @@ import io.aitta.proto.v1.DiffTopologyResponse;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.TopologyHistory;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -49,13 +50,13 @@ final class TopologyCommands {
     @JsonResponse({Topology.class, DiffTopologyResponse.class})
     static final class QueryCommand extends AdminCliCommand {
         @Parameters(arity = "0..1", paramLabel = "EPOCH", description = "The epoch (default: the present one).")
-        private Long epoch;
+        private @Nullable Long epoch;
 
         @Option(
                 names = "--diff",
                 paramLabel = "FROM-EPOCH",
                 description = "Print the changes since this epoch and their causes.")
-        private Long from;
+        private @Nullable Long from;
 
         @Override
         int execute() {

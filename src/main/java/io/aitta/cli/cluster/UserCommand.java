@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -71,7 +72,7 @@ final class UserCommand extends CommandGroup {
                 paramLabel = "HASH",
                 description = "Use a token that you have already, by its hash from 'aitta token hash'. It must be "
                         + "random, not a password.")
-        private String hash;
+        private @Nullable String hash;
 
         /**
          * Sends a new token's hash to the cluster, and prints the token. With --hash, sends that hash instead.

@@ -3,6 +3,7 @@ package io.aitta.cli.command;
 import io.aitta.cli.text.Durations;
 import java.time.Duration;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
 
@@ -14,7 +15,7 @@ public abstract class GlobalOptions extends CommandGroup {
             scope = ScopeType.INHERIT,
             description = "The gRPC addresses of one or more nodes (default: 127.0.0.1:7400). The client finds the "
                     + "other nodes itself.")
-    private String endpoints;
+    private @Nullable String endpoints;
 
     @Option(
             names = "--tls",
@@ -27,21 +28,21 @@ public abstract class GlobalOptions extends CommandGroup {
             paramLabel = "FILE",
             scope = ScopeType.INHERIT,
             description = "Encrypt connections, and trust the certificate authorities in this PEM file.")
-    private String ca;
+    private @Nullable String ca;
 
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
             scope = ScopeType.INHERIT,
             description = "A file with the access token to send with every request.")
-    private String tokenFile;
+    private @Nullable String tokenFile;
 
     @Option(
             names = {"-t", "--table"},
             paramLabel = "TABLE",
             scope = ScopeType.INHERIT,
             description = "The table to use (default: default).")
-    private String table;
+    private @Nullable String table;
 
     @Option(
             names = {"-o", "--output"},
@@ -50,7 +51,7 @@ public abstract class GlobalOptions extends CommandGroup {
             scope = ScopeType.INHERIT,
             converter = Output.Converter.class,
             description = "The output format (default: text). Errors are always text, on stderr.")
-    private Output output;
+    private @Nullable Output output;
 
     @Option(
             names = "--timeout",
@@ -58,7 +59,7 @@ public abstract class GlobalOptions extends CommandGroup {
             scope = ScopeType.INHERIT,
             converter = Durations.TimeoutConverter.class,
             description = "The time limit of a request with its retries, such as 500ms or 2m (default: 5s).")
-    private Duration timeout;
+    private @Nullable Duration timeout;
 
     @Option(
             names = {"-h", "--help"},

@@ -1,6 +1,7 @@
 package io.aitta.cli.command;
 
 import io.aitta.common.KeyHash;
+import org.jspecify.annotations.Nullable;
 
 /** Validates user-supplied numbers and durations before anything is sent to the cluster. */
 public final class Numbers {
@@ -22,7 +23,7 @@ public final class Numbers {
     }
 
     /** @param limit the value of --limit; null if none was given */
-    public static void checkLimit(Long limit) {
+    public static void checkLimit(@Nullable Long limit) {
         if (limit != null && limit < 1) {
             throw CommandException.badInput("--limit must be at least 1, not " + limit);
         }

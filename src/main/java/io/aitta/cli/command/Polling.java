@@ -8,6 +8,7 @@ import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The loop of all commands that wait for the cluster or follow it. It keeps polling while the cluster is unreachable,
@@ -25,7 +26,7 @@ public final class Polling {
      * @param value the result; null while the work is not done
      * @param pending what is left to do, in a few words
      */
-    public record Status<T>(T value, String pending) {
+    public record Status<T>(@Nullable T value, String pending) {
         public static <T> Status<T> done(T value) {
             return new Status<>(value, "");
         }

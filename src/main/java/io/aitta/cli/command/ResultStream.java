@@ -2,6 +2,7 @@ package io.aitta.cli.command;
 
 import java.io.IOException;
 import java.io.OutputStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A stream for results that aborts the command when it cannot write them. A PrintStream alone would hide the error: the
@@ -21,7 +22,7 @@ public final class ResultStream extends OutputStream {
     }
 
     private final OutputStream stream;
-    private IOException failure;
+    private @Nullable IOException failure;
 
     ResultStream(OutputStream stream) {
         this.stream = stream;

@@ -3,6 +3,7 @@ package io.aitta.cli.command;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Splits a line into words as a shell does. Whitespace separates words, unless it is quoted or escaped with a
@@ -15,7 +16,7 @@ public final class ShellWords {
     private final String line;
     private final List<String> words = new ArrayList<>();
     /** The word that is being read; null between words. An empty builder is different, so that '' counts as a word. */
-    private StringBuilder word;
+    private @Nullable StringBuilder word;
 
     private int at;
 

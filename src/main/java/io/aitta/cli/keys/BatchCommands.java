@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -204,7 +205,7 @@ final class BatchCommands {
                 names = "--ttl",
                 paramLabel = "TIME",
                 description = "The time to live of all keys, such as 30s, 1h30m or 7d (default: the table's).")
-        private Duration timeToLive;
+        private @Nullable Duration timeToLive;
 
         @Mixin
         private WriteMixin writes;

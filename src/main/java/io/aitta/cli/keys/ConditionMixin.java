@@ -13,6 +13,7 @@ import io.aitta.client.VersionedValue;
 import java.util.LinkedHashMap;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The options for conditional writes. */
@@ -27,10 +28,10 @@ final class ConditionMixin {
             names = "--if-version",
             paramLabel = "N",
             description = "Only if the key has this version, as 'get -o json' shows it; 0: no value.")
-    private Long version;
+    private @Nullable Long version;
 
     @Option(names = "--if-value", paramLabel = "V", description = "Only if the key has this value, as UTF-8.")
-    private String value;
+    private @Nullable String value;
 
     @Option(names = "--previous", description = "Also print the previous value.")
     private boolean previous;

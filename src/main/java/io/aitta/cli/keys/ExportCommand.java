@@ -27,6 +27,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -67,10 +68,10 @@ final class ExportCommand extends CliCommand {
     private ProgressMixin progress;
 
     @Option(names = "--prefix", paramLabel = "P", description = "Only keys that begin with this.")
-    private String prefix;
+    private @Nullable String prefix;
 
     @Option(names = "--tag", paramLabel = "T", description = "Only keys with this hash tag, without its braces.")
-    private String tag;
+    private @Nullable String tag;
 
     @Option(names = "--overwrite", description = "Replace FILE if it exists.")
     private boolean overwrite;
@@ -104,7 +105,7 @@ final class ExportCommand extends CliCommand {
         }
     }
 
-    private ExportFile open(RowFormat format, boolean resume) throws IOException {
+    private @Nullable ExportFile open(RowFormat format, boolean resume) throws IOException {
         if (transfer.isPipe()) {
             return ExportFile.to(io().out(), format);
         }

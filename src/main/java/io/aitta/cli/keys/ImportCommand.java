@@ -39,6 +39,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -85,7 +86,7 @@ final class ImportCommand extends CliCommand {
             names = "--on-error",
             paramLabel = "stop|skip",
             description = "What to do if a row cannot be imported (default: stop; from Redis without --follow: skip).")
-    private String onError;
+    private @Nullable String onError;
 
     @Option(names = "--if-absent", description = "Keep the values of existing keys.")
     private boolean ifAbsent;
@@ -108,7 +109,7 @@ final class ImportCommand extends CliCommand {
             names = "--progress-file",
             paramLabel = "FILE",
             description = "Where to record the progress (default for Redis: HOST-PORT.import.progress).")
-    private Path progressFile;
+    private @Nullable Path progressFile;
 
     private int worst = ExitStatus.DONE;
 

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -82,7 +83,7 @@ public final class KeyCommands {
                 names = "--file",
                 paramLabel = "F",
                 description = "Write the value to this file instead, without a newline.")
-        private Path file;
+        private @Nullable Path file;
 
         @Mixin
         private ReadMixin reads;
@@ -137,7 +138,7 @@ public final class KeyCommands {
         private KeyValueMixin entry;
 
         @Option(names = "--ttl", paramLabel = "TIME", description = "The time to live, such as 30s, 1h30m or 7d.")
-        private Duration timeToLive;
+        private @Nullable Duration timeToLive;
 
         @Option(names = "--never-expires", description = "The key never expires, whatever the table's default is.")
         private boolean neverExpires;
@@ -221,10 +222,10 @@ public final class KeyCommands {
                 arity = "0..1",
                 paramLabel = "AMOUNT",
                 description = "The number to add; can be negative (default: 1).")
-        private Long amount;
+        private @Nullable Long amount;
 
         @Option(names = "--by", paramLabel = "AMOUNT", description = "The number to add, instead of AMOUNT.")
-        private Long by;
+        private @Nullable Long by;
 
         @Mixin
         private WriteMixin writes;
@@ -329,13 +330,13 @@ public final class KeyCommands {
                 arity = "0..1",
                 paramLabel = "VALUE",
                 description = "The value; - reads it from stdin.")
-        private String value;
+        private @Nullable String value;
 
         @Option(names = "--hex", description = "Read the value as hex digits.")
         private boolean hex;
 
         @Option(names = "--file", paramLabel = "F", description = "Read the value from this file.")
-        private Path file;
+        private @Nullable Path file;
 
         String key() {
             return key;

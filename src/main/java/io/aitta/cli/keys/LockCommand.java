@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jline.utils.Signals;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -59,7 +60,7 @@ final class LockCommand extends CliCommand {
             names = "--wait",
             paramLabel = "TIME",
             description = "Exit with 1 if the lock is not free within this time (default: no limit).")
-    private Duration wait;
+    private @Nullable Duration wait;
 
     @Option(names = "--no-wait", description = "Exit with 1 if the lock is taken.")
     private boolean noWait;

@@ -19,6 +19,7 @@ import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
 import io.aitta.kv.types.ValueTypes;
 import io.aitta.proto.v1.ValueType;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -67,7 +68,7 @@ final class RangeCommands {
         private boolean ordered;
 
         @Option(names = "--limit", paramLabel = "N", description = "The maximum number of keys to print.")
-        private Long limit;
+        private @Nullable Long limit;
 
         @Option(
                 names = "--relaxed",
@@ -80,7 +81,7 @@ final class RangeCommands {
         private boolean page;
 
         @Option(names = "--cursor", paramLabel = "C", description = "Print the page after this cursor.")
-        private String cursor;
+        private @Nullable String cursor;
 
         @Option(names = "--hex", description = "Print the values as hex digits.")
         private boolean hex;
@@ -269,23 +270,23 @@ final class RangeCommands {
     /** The options for a range of keys. A key must match all options that are given. */
     private static final class RangeMixin {
         @Option(names = "--prefix", paramLabel = "P", description = "Keys that begin with this.")
-        private String prefix;
+        private @Nullable String prefix;
 
         @Option(
                 names = "--tag",
                 paramLabel = "TAG",
                 description =
                         "Keys with this hash tag, without its braces. This reads every key of the tag's partition.")
-        private String tag;
+        private @Nullable String tag;
 
         @Option(
                 names = "--from",
                 paramLabel = "KEY",
                 description = "The first key of the range, in the order of bytes.")
-        private String from;
+        private @Nullable String from;
 
         @Option(names = "--to", paramLabel = "KEY", description = "The first key after the range.")
-        private String to;
+        private @Nullable String to;
 
         boolean isGiven() {
             return prefix != null || tag != null || from != null || to != null;
@@ -297,7 +298,7 @@ final class RangeCommands {
             return tag == null ? range : range.withTag(bytes(tag));
         }
 
-        private static ByteString bytes(String text) {
+        private static ByteString bytes(@Nullable String text) {
             return text == null ? ByteString.EMPTY : Values.utf8(text);
         }
     }

@@ -7,6 +7,7 @@ import io.aitta.client.Consistency;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The options of all commands that read keys. */
@@ -25,13 +26,13 @@ public final class ReadMixin {
             description = "Which writes the read sees: strong (all that were acknowledged before it began), session "
                     + "(all that this client has seen), eventual (those that the nearest replica has) or default "
                     + "(the table's default).")
-    private String consistency;
+    private @Nullable String consistency;
 
     @Option(
             names = "--max-staleness",
             paramLabel = "TIME",
             description = "With eventual: see at least all writes that were acknowledged this long ago.")
-    private Duration maxStaleness;
+    private @Nullable Duration maxStaleness;
 
     public AittaTable applyTo(AittaTable table) {
         return table.withConsistency(consistency());

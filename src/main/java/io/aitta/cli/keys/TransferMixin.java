@@ -7,6 +7,7 @@ import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.redis.RedisAddress;
 import java.nio.file.Path;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -28,7 +29,7 @@ final class TransferMixin {
             paramLabel = "F",
             description = "jsonl (a JSON object in each line) or csv (RFC 4180, with a header line). The default "
                     + "follows from the name of the file: .jsonl, .ndjson, .json or .csv.")
-    private String format;
+    private @Nullable String format;
 
     @Option(names = "--resume", description = "Continue the same command after it was interrupted.")
     private boolean resume;
@@ -37,7 +38,7 @@ final class TransferMixin {
             names = "--redis-ca",
             paramLabel = "FILE",
             description = "The certificate authority for rediss://, in PEM (default: the system's).")
-    private Path redisCa;
+    private @Nullable Path redisCa;
 
     boolean isRedis() {
         return RedisAddress.isUrl(file);

@@ -15,6 +15,7 @@ import io.aitta.client.VersionedValue;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -71,10 +72,10 @@ final class TxnCommand extends CliCommand {
     private List<String> elseOperations = List.of();
 
     @Option(names = "--file", paramLabel = "F", description = "Read the transaction from this file.")
-    private Path file;
+    private @Nullable Path file;
 
     @Parameters(arity = "0..1", paramLabel = "SOURCE", description = "- reads the transaction from stdin.")
-    private String dash;
+    private @Nullable String dash;
 
     @Mixin
     private WriteMixin writes;

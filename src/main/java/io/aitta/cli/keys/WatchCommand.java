@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -57,19 +58,19 @@ final class WatchCommand extends CliCommand {
     private static final Duration STOP_CHECK_INTERVAL = Duration.ofMillis(100);
 
     @Parameters(arity = "0..1", paramLabel = "KEY", description = "The key (default: all keys).")
-    private String key;
+    private @Nullable String key;
 
     @Option(names = "--prefix", paramLabel = "P", description = "All keys that begin with this.")
-    private String prefix;
+    private @Nullable String prefix;
 
     @Option(
             names = "--from-token",
             paramLabel = "TOKEN",
             description = "Continue after a watch of the same keys that printed this token.")
-    private String token;
+    private @Nullable String token;
 
     @Option(names = "--limit", paramLabel = "N", description = "Exit after this number of changes.")
-    private Long limit;
+    private @Nullable Long limit;
 
     private final AtomicBoolean stopped = new AtomicBoolean();
 

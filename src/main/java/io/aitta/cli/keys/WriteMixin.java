@@ -9,6 +9,7 @@ import io.aitta.client.Acknowledgement;
 import io.aitta.client.AittaTable;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The options of all commands that write keys. */
@@ -27,7 +28,7 @@ public final class WriteMixin {
             description = "When the write is acknowledged: quorum (a majority has it on disk; the default) or fast "
                     + "(only the primary has it: it MAY BE LOST if the primary fails, and its result is not "
                     + "printed).")
-    private String acknowledgement;
+    private @Nullable String acknowledgement;
 
     public AittaTable applyTo(AittaTable table) {
         return table.withAcknowledgement(isFast() ? Acknowledgement.FAST : Acknowledgement.QUORUM);

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -41,89 +42,89 @@ import picocli.CommandLine.Option;
         })
 public final class ServeCommand implements Callable<Integer> {
     @Option(names = "--config", paramLabel = "F", description = "A configuration file (HOCON).")
-    private Path config;
+    private @Nullable Path config;
 
     @Option(
             names = "--node-id",
             paramLabel = "N",
             description = "The permanent name of the node (default: the one in the data directory, or a new one).")
-    private String nodeId;
+    private @Nullable String nodeId;
 
     @Option(names = "--data-dir", paramLabel = "D", description = "The directory for the node's data.")
-    private Path dataDir;
+    private @Nullable Path dataDir;
 
     @Option(
             names = "--host",
             paramLabel = "H",
             description = "The name or address by which other nodes and clients reach this one (default: 127.0.0.1).")
-    private String host;
+    private @Nullable String host;
 
     @Option(
             names = "--bind",
             paramLabel = "H",
             description = "The address on which all ports listen; 0.0.0.0 for all addresses (default: --host).")
-    private String bind;
+    private @Nullable String bind;
 
     @Option(names = "--grpc-port", paramLabel = "PORT", description = "The port for clients (default: 7400).")
-    private Integer grpcPort;
+    private @Nullable Integer grpcPort;
 
     @Option(names = "--cluster-port", paramLabel = "PORT", description = "The port for other nodes (default: 7401).")
-    private Integer clusterPort;
+    private @Nullable Integer clusterPort;
 
     @Option(
             names = "--replication-port",
             paramLabel = "PORT",
             description = "The port for the replicas on other nodes (default: 7404).")
-    private Integer replicationPort;
+    private @Nullable Integer replicationPort;
 
     @Option(
             names = "--http-port",
             paramLabel = "PORT",
             description = "The port for HTTP: health, metrics, API and dashboard (default: 7402).")
-    private Integer httpPort;
+    private @Nullable Integer httpPort;
 
     @Option(
             names = "--redis-port",
             paramLabel = "PORT",
             description = "The port for clients of Redis (default: 7403; aitta.redis.enabled=off: none).")
-    private Integer redisPort;
+    private @Nullable Integer redisPort;
 
     @Option(
             names = "--sentinel-port",
             paramLabel = "PORT",
             description = "A port that is only a Redis Sentinel, usually 7405 (default: none).")
-    private Integer sentinelPort;
+    private @Nullable Integer sentinelPort;
 
     @Option(
             names = "--external-host",
             paramLabel = "H",
             description =
                     "The name or address by which clients outside the nodes' network reach this one, such as through published ports (default: none).")
-    private String externalHost;
+    private @Nullable String externalHost;
 
     @Option(
             names = "--external-grpc-port",
             paramLabel = "PORT",
             description = "The gRPC port at --external-host (default: --grpc-port).")
-    private Integer externalGrpcPort;
+    private @Nullable Integer externalGrpcPort;
 
     @Option(
             names = "--external-http-port",
             paramLabel = "PORT",
             description = "The HTTP port at --external-host (default: --http-port).")
-    private Integer externalHttpPort;
+    private @Nullable Integer externalHttpPort;
 
     @Option(
             names = "--external-redis-port",
             paramLabel = "PORT",
             description = "The Redis port at --external-host (default: --redis-port).")
-    private Integer externalRedisPort;
+    private @Nullable Integer externalRedisPort;
 
     @Option(
             names = "--external-sentinel-port",
             paramLabel = "PORT",
             description = "The Sentinel port at --external-host (default: --sentinel-port).")
-    private Integer externalSentinelPort;
+    private @Nullable Integer externalSentinelPort;
 
     @Option(
             names = "--seeds",
@@ -149,20 +150,20 @@ public final class ServeCommand implements Callable<Integer> {
                     "After most disks are lost for good: make a new cluster from this node's data. Writes that only"
                             + " the others had are lost. It acts once, and only if no other node runs with its data. With NODE, all"
                             + " other nodes ignore it. See docs/RECOVERY.md.")
-    private String forceNewCluster;
+    private @Nullable String forceNewCluster;
 
     @Option(
             names = "--zone",
             paramLabel = "Z",
             description = "The zone of the node. The replicas of a partition are spread over zones. The "
                     + "part before the first '.' is its region.")
-    private String zone;
+    private @Nullable String zone;
 
     @Option(
             names = "--weight",
             paramLabel = "W",
             description = "The node's share of replicas in relation to other nodes, 0 to 10000 (default: 1); 0: none.")
-    private Integer weight;
+    private @Nullable Integer weight;
 
     @Option(
             names = "--insecure",
@@ -173,7 +174,7 @@ public final class ServeCommand implements Callable<Integer> {
     private Map<String, String> overrides = new LinkedHashMap<>();
 
     @Option(names = "--stop-with", paramLabel = "PID", hidden = true, description = "Stop when this process exits.")
-    private Long stopWith;
+    private @Nullable Long stopWith;
 
     @Override
     public Integer call() {
@@ -236,7 +237,7 @@ public final class ServeCommand implements Callable<Integer> {
         }
     }
 
-    private static Integer port(String option, Integer port) {
+    private static @Nullable Integer port(String option, @Nullable Integer port) {
         if (port != null && (port < 0 || port > 65_535)) {
             throw CommandException.badInput(option + " must be 0 (any free port) to 65535, not " + port);
         }

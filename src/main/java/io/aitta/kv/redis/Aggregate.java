@@ -2,6 +2,7 @@ package io.aitta.kv.redis;
 
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.v1.RedisReply;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Collects a reply that may have very many elements. The reply to a plain read is {@linkplain ReplyPacker packed}
@@ -16,7 +17,7 @@ public final class Aggregate {
     public static final int ITEM_BYTES = 16;
 
     private final Invocation call;
-    private final ReplyPacker packer;
+    private final @Nullable ReplyPacker packer;
     private final RedisReply.Builder reply;
     private long bytes;
 

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The arguments of a Redis command. Position 0 is the command's name. Methods throw {@link RedisException} for an
@@ -94,7 +95,7 @@ public class Arguments {
      * Returns whether an optional last argument, such as WITHSCORES, is given at a position. Any other argument at or
      * after that position is a syntax error.
      */
-    public boolean endsWithOption(int position, String option) {
+    public boolean endsWithOption(int position, @Nullable String option) {
         requireAtMost(position + 1);
         return position < size() && choice(position, option) == 0;
     }

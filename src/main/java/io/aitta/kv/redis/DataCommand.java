@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A Redis data command: its implementation, and the metadata needed to route it. {@link DataCommands} lists them all.
@@ -72,7 +73,7 @@ public final class DataCommand {
     private final Feature feature;
 
     /** Reads from a call's arguments what the call waits for; null if the command never blocks. */
-    private final Function<Arguments, Optional<Blocking>> blocking;
+    private final @Nullable Function<Arguments, Optional<Blocking>> blocking;
 
     DataCommand(
             String name,
@@ -81,7 +82,7 @@ public final class DataCommand {
             Keys keys,
             Split split,
             Definition definition,
-            Function<Arguments, Optional<Blocking>> blocking,
+            @Nullable Function<Arguments, Optional<Blocking>> blocking,
             Feature feature) {
         this.name = name;
         this.nameBytes = ByteString.copyFromUtf8(name);
@@ -164,7 +165,7 @@ public final class DataCommand {
             TableSettings table,
             long nowMillis,
             boolean isNested,
-            ReplyPacker packer,
+            @Nullable ReplyPacker packer,
             LongConsumer memory) {
         requireEnabledAt(table.getClusterVersion());
         var call = new Invocation(name, command, table, nowMillis, isNested, packer, memory);

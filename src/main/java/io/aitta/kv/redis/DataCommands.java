@@ -39,6 +39,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Collects the Redis commands on keys, and runs them. Thread-safe. */
 public final class DataCommands {
@@ -93,7 +94,7 @@ public final class DataCommands {
     /**
      * Looks up a command by the first argument, which must be in lower case. Returns null if there is no such command.
      */
-    public static DataCommand find(RedisCommand command) {
+    public static @Nullable DataCommand find(RedisCommand command) {
         return command.getArgumentsCount() == 0 ? null : COMMANDS.get(command.getArguments(0));
     }
 
@@ -135,7 +136,7 @@ public final class DataCommands {
      *     reply
      * @throws Rejected if the request exceeds a limit. The caller must then undo the request's writes
      */
-    public static RedisReply run(RedisRequest request, KeySpace keys, ReplyPacker packer) throws Rejected {
+    public static RedisReply run(RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer) throws Rejected {
         try {
             return runCommands(request, keys, packer);
         } catch (RedisException limit) {
@@ -143,7 +144,7 @@ public final class DataCommands {
         }
     }
 
-    private static RedisReply runCommands(RedisRequest request, KeySpace keys, ReplyPacker packer) throws Rejected {
+    private static RedisReply runCommands(RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer) throws Rejected {
         if (mayReadTime(request)) {
             keys.tick();
         }
@@ -195,7 +196,7 @@ public final class DataCommands {
     }
 
     private static RedisReply run(
-            RedisCommand command, TableSettings table, KeySpace keys, boolean isNested, ReplyPacker packer) {
+            RedisCommand command, TableSettings table, KeySpace keys, boolean isNested, @Nullable ReplyPacker packer) {
         var definition = find(command);
         keys.lookups().setCounting(definition.isRead());
         try {

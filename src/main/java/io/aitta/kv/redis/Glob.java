@@ -4,6 +4,7 @@ import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A pattern for keys with {@code *}, {@code ?}, {@code [a-c]} and {@code [^a]}. A backslash makes the next character
@@ -21,7 +22,7 @@ public final class Glob {
 
     private final byte[] pattern;
     /** For each element of the pattern, the set of byte values that it matches; null stands for {@code *}. */
-    private final List<BitSet> elements = new ArrayList<>();
+    private final List<@Nullable BitSet> elements = new ArrayList<>();
 
     /** @throws RedisException if the pattern is too long */
     public Glob(byte[] pattern) {

@@ -14,6 +14,7 @@ import io.aitta.proto.v1.ValueType;
 import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One call of a command: its arguments, the settings of its table, the current time, and the accounting of the memory
@@ -30,7 +31,7 @@ public final class Invocation extends Arguments {
     private final TableSettings table;
     private final long nowMillis;
     private final boolean isNested;
-    private final ReplyPacker packer;
+    private final @Nullable ReplyPacker packer;
     private final LongConsumer memory;
 
     private long heldBytes;
@@ -46,7 +47,7 @@ public final class Invocation extends Arguments {
             TableSettings table,
             long nowMillis,
             boolean isNested,
-            ReplyPacker packer,
+            @Nullable ReplyPacker packer,
             LongConsumer memory) {
         super(name, command.getArgumentsList());
         this.command = command;
@@ -166,7 +167,7 @@ public final class Invocation extends Arguments {
     }
 
     /** The packer for a large reply; null if the reply must not be packed. */
-    ReplyPacker packer() {
+    @Nullable ReplyPacker packer() {
         return packer;
     }
 
@@ -176,7 +177,7 @@ public final class Invocation extends Arguments {
     }
 
     /** The name of the last field of the previous page; null for the first page. */
-    public ByteString cursor() {
+    public @Nullable ByteString cursor() {
         return command.hasCursor() ? command.getCursor() : null;
     }
 

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Positions of keys among a command's arguments, in the form that Redis's COMMAND reports.
@@ -13,7 +14,7 @@ import java.util.stream.IntStream;
  * @param step the distance from one key to the next
  * @param finder finds further keys, whose positions depend on the arguments; null if there are none
  */
-public record Keys(int first, int last, int step, Function<Arguments, List<Integer>> finder) {
+public record Keys(int first, int last, int step, @Nullable Function<Arguments, List<Integer>> finder) {
     public static final Keys NONE = new Keys(0, 0, 0);
     public static final Keys ONE = new Keys(1, 1, 1);
     public static final Keys TWO = new Keys(1, 2, 1);

@@ -3,6 +3,7 @@ package io.aitta.kv.redis;
 import io.aitta.common.Feature;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** An error reply to a Redis command. It has no stack trace, because it is a reply, not a bug. */
 public final class RedisException extends RuntimeException {
@@ -22,7 +23,7 @@ public final class RedisException extends RuntimeException {
         this(reason, text, null);
     }
 
-    public RedisException(ErrorReason reason, String text, Throwable cause) {
+    public RedisException(ErrorReason reason, String text, @Nullable Throwable cause) {
         super(text, cause, false, false);
         this.reason = reason;
     }

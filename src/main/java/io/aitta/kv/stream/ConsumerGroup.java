@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** A consumer group: its position in the stream, its consumers, and the entries that they have not acknowledged. */
 public final class ConsumerGroup {
@@ -61,7 +62,7 @@ public final class ConsumerGroup {
      *
      * @param before the stored content of the row; null to write the row in any case
      */
-    private void update(ByteString rowName, ByteString before, ByteString after) {
+    private void update(ByteString rowName, @Nullable ByteString before, ByteString after) {
         if (!after.equals(before)) {
             rows.update(rowName, after);
         }

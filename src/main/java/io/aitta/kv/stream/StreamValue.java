@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A stream with its consumer groups, for the duration of one command. The metadata is a {@link StreamHeader}, and the
@@ -56,8 +57,8 @@ public final class StreamValue {
     private final Map<ByteString, ConsumerGroup> openGroups = new HashMap<>();
 
     // Both fields are loaded on first use, and null until then.
-    private List<ConsumerGroup> allGroups;
-    private IdempotentIds idempotentIds;
+    private @Nullable List<ConsumerGroup> allGroups;
+    private @Nullable IdempotentIds idempotentIds;
 
     public StreamValue(Elements rows) {
         this.rows = rows;

@@ -25,6 +25,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** GEOSEARCH, GEORADIUS and their variants. They read the nine cells around the center, and sort in memory. */
 final class GeoSearch implements Action {
@@ -45,23 +46,23 @@ final class GeoSearch implements Action {
     private int destination;
 
     /** The center of the search is given either as a point or as a member of the set. The other field is null. */
-    private GeoPoint point;
+    private @Nullable GeoPoint point;
 
-    private ByteString member;
+    private @Nullable ByteString member;
 
     /**
      * The radius of a circle, or the width and height of a box, in units of {@link #unitMeters}. Null until the shape
      * has been parsed, and for a polygon.
      */
-    private double[] sizes;
+    private double @Nullable [] sizes;
 
     /**
      * The shape of BYPOLYGON; null for other shapes. A polygon defines its own center, and its distances are in meters.
      */
-    private GeoPolygon polygon;
+    private @Nullable GeoPolygon polygon;
 
     private double unitMeters = 1;
-    private Comparator<Match> order;
+    private @Nullable Comparator<Match> order;
     private long count;
     private boolean takesAny;
     private boolean storesDistance;

@@ -25,6 +25,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. A positive count asks for distinct elements. With a negative count, elements
@@ -64,7 +65,7 @@ public final class RandomCommands {
         registry.add("zrandmember", -2, READ, Keys.ONE, call -> sample(call, "WITHSCORES", RandomCommands::sortedSet));
     }
 
-    private static Action sample(Invocation call, String option, Type type) {
+    private static Action sample(Invocation call, @Nullable String option, Type type) {
         long count = call.size() > 2 ? call.negatable(2) : 1;
         boolean withValues = call.endsWithOption(3, option);
         if (withValues && Math.abs(count) > Long.MAX_VALUE / 2) {

@@ -29,6 +29,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Commands on sets.  */
 public final class SetCommands {
@@ -226,7 +227,7 @@ public final class SetCommands {
     private static final class SmallestMembers implements Predicate<ByteString> {
         final TreeSet<ByteString> members = new TreeSet<>(Elements.ORDER);
         /** The smallest member that did not fit, at which the next pass begins; null if all members fit. */
-        ByteString next;
+        @Nullable ByteString next;
 
         private long bytes;
 

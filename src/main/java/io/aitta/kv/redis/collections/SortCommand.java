@@ -30,6 +30,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** SORT and SORT_RO. They sort in memory. */
 public final class SortCommand implements Action {
@@ -39,7 +40,7 @@ public final class SortCommand implements Action {
      * @param weight the value to sort by; null if the key or field that BY names is missing
      * @param score the weight as a number; 0 with ALPHA
      */
-    private record Item(ByteString element, ByteString weight, double score) {}
+    private record Item(ByteString element, @Nullable ByteString weight, double score) {}
 
     private final Invocation call;
 

@@ -22,6 +22,7 @@ import io.aitta.kv.types.Window;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Commands on ranges of a sorted set. */
 public final class SortedSetRanges {
@@ -75,7 +76,7 @@ public final class SortedSetRanges {
         };
     }
 
-    private static Action read(Invocation call, By by, boolean reverse) {
+    private static Action read(Invocation call, @Nullable By by, boolean reverse) {
         var query = new Query(call, 2, by, reverse);
         return keys -> {
             var set = open(call, keys, 1);
@@ -119,7 +120,7 @@ public final class SortedSetRanges {
          * @param fixed the kind of range that the command's name implies, as in ZRANGEBYSCORE; null if the options
          *     BYSCORE, BYLEX and REV choose the kind and the direction
          */
-        Query(Invocation call, int position, By fixed, boolean isReverse) {
+        Query(Invocation call, int position, @Nullable By fixed, boolean isReverse) {
             by = Objects.requireNonNullElse(fixed, By.RANK);
             boolean reverse = isReverse;
             for (int i = position + 2; i < call.size(); i++) {
@@ -193,7 +194,7 @@ public final class SortedSetRanges {
      * @param after the bracket for which the boundary lies just after the member: "(" for a minimum, and "[" for a
      *     maximum
      */
-    private static ByteString member(ByteString bound, ByteString after) {
+    private static @Nullable ByteString member(ByteString bound, ByteString after) {
         if (bound.startsWith(EXCLUSIVE) || bound.startsWith(INCLUSIVE)) {
             return bound.startsWith(after) ? Elements.after(bound.substring(1)) : bound.substring(1);
         }

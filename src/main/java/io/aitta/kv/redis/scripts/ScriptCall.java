@@ -22,6 +22,7 @@ import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** One call of a script: its keys and arguments, and the rules for the commands that it sends. */
 public final class ScriptCall {
@@ -68,9 +69,9 @@ public final class ScriptCall {
      * The declared keys if the caller uses CLIENT TRACKING; otherwise null. Only changes of these keys invalidate a
      * reply that the caller has cached.
      */
-    private Set<ByteString> tracked;
+    private @Nullable Set<ByteString> tracked;
     /** The first key that the script has used and that is not in {@link #tracked}; null if there is none. */
-    private ByteString untracked;
+    private @Nullable ByteString untracked;
     /**
      * Whether the script has called a write command. Clients do not cache the reply of such a script, so it may use
      * undeclared keys.

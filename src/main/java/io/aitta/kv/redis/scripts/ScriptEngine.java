@@ -22,6 +22,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** A {@link Sandbox} with the {@code redis} library. Engines are pooled, because they keep their scripts compiled. */
 final class ScriptEngine {
@@ -47,8 +48,8 @@ final class ScriptEngine {
             "redis.set_repl", stack -> 0,
             "redis.replicate_commands", stack -> stack.push(true)));
 
-    private ScriptCall call;
-    private KeySpace keys;
+    private @Nullable ScriptCall call;
+    private @Nullable KeySpace keys;
     private LuaReplies replies;
 
     /**
@@ -56,7 +57,7 @@ final class ScriptEngine {
      * ordinary Lua error instead of being aborted, because an aborted sandbox cannot be reused, and a new sandbox costs
      * more than the disk read. Whatever the script then does is discarded, and this exception is thrown when it ends.
      */
-    private RowReader.NotCached miss;
+    private RowReader.@Nullable NotCached miss;
 
     /**
      * Runs a script. An error in the script becomes the reply, and the script's earlier writes remain, as in Redis. An
@@ -106,7 +107,7 @@ final class ScriptEngine {
         }
     }
 
-    private static ScriptEngine takeIdle() {
+    private static @Nullable ScriptEngine takeIdle() {
         synchronized (IDLE) {
             return IDLE.poll();
         }

@@ -22,6 +22,7 @@ import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.stream.StreamValue;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Registers all commands on streams, and implements the commands on entries: XADD, XTRIM, XDEL, XLEN, XRANGE, XREVRANGE
@@ -98,7 +99,7 @@ public final class StreamCommands {
      * duplicate without one.
      */
     private static Optional<StreamId> original(
-            StreamValue stream, ByteString producer, ByteString name, StreamId given, KeySpace keys) {
+            StreamValue stream, ByteString producer, ByteString name, @Nullable StreamId given, KeySpace keys) {
         if (keys.isReplaying()) {
             return given == null ? Optional.of(stream.lastId()) : Optional.empty();
         }
@@ -112,7 +113,7 @@ public final class StreamCommands {
      * @param given the id in the command; null for "*", which derives the id from the current time
      * @param hasSequence false if the id in the command has "*" as its sequence number
      */
-    private static StreamId nextId(StreamId last, StreamId given, boolean hasSequence, long nowMillis) {
+    private static StreamId nextId(StreamId last, @Nullable StreamId given, boolean hasSequence, long nowMillis) {
         require(!last.equals(StreamId.MAX), "The stream has exhausted the last possible ID, unable to add more items");
         if (given == null) {
             var now = new StreamId(nowMillis, 0);
@@ -143,13 +144,13 @@ public final class StreamCommands {
         boolean trims;
 
         /** The producer id of IDMP or IDMPAUTO; null if XADD has neither option. */
-        ByteString producer;
+        @Nullable ByteString producer;
 
         /** The idempotent id of IDMP; null without that option. IDMPAUTO derives the id from the entry's fields. */
-        private ByteString name;
+        private @Nullable ByteString name;
 
         /** The option KEEPREF, DELREF or ACKED; null if none is given. */
-        private References references;
+        private @Nullable References references;
 
         private boolean isApproximate;
         private long maxLength;

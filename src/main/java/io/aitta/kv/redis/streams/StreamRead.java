@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** A call of XREAD or XREADGROUP. */
 final class StreamRead {
@@ -34,7 +35,7 @@ final class StreamRead {
     private final List<ByteString> streams;
 
     /** For each stream, the id after which to read; null for {@code $}, {@code +} and {@code >}. */
-    private final List<StreamId> after = new ArrayList<>();
+    private final List<@Nullable StreamId> after = new ArrayList<>();
 
     private int firstKey;
 

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** Commands on string values. */
 public final class StringCommands {
@@ -153,9 +154,9 @@ public final class StringCommands {
         private final ByteString value;
 
         /** NX, XX or one of {@link #COMPARISONS}; null if the command has no condition. */
-        private String condition;
+        private @Nullable String condition;
 
-        private ByteString expected;
+        private @Nullable ByteString expected;
         private boolean returnsPrevious;
         private boolean keepsExpiry;
         /** The expiry time in Unix milliseconds; 0 if the command specifies none. */

@@ -95,7 +95,8 @@ public final class RequestContext {
         command = described;
     }
 
-    @Nullable Supplier<SlowLog.Command> command() {
+    @Nullable
+    Supplier<SlowLog.Command> command() {
         return command;
     }
 
@@ -116,7 +117,8 @@ public final class RequestContext {
         return table;
     }
 
-    @Nullable PartitionId partition() {
+    @Nullable
+    PartitionId partition() {
         return partition;
     }
 
@@ -128,7 +130,8 @@ public final class RequestContext {
         return write == null ? Optional.empty() : Operations.keyOf(write);
     }
 
-    @Nullable WriteStages stages() {
+    @Nullable
+    WriteStages stages() {
         return stages;
     }
 }

@@ -95,7 +95,8 @@ final class ChangeShipper implements AutoCloseable {
     }
 
     /** The end of the log; null before the first successful {@link #ship}. */
-    @Nullable Progress progress() {
+    @Nullable
+    Progress progress() {
         return progress;
     }
 

@@ -85,7 +85,8 @@ public final class Bench {
     }
 
     /** Writes one key. It retries even if the outcome is unknown, because it writes the same value. */
-    private void load(long number, Payloads payloads, Semaphore capacity, AtomicReference<@Nullable AittaException> failure) {
+    private void load(
+            long number, Payloads payloads, Semaphore capacity, AtomicReference<@Nullable AittaException> failure) {
         ByteString value = payloads.value(number, ThreadLocalRandom.current().nextLong());
         WriteWindow.attempt(() -> store.load(Payloads.key(number), value).thenApply(done -> true), LOADING_TRIES)
                 .whenComplete((done, failed) -> {

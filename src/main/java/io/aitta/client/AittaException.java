@@ -22,7 +22,8 @@ public abstract sealed class AittaException extends RuntimeException {
     /** The minimum delay before a retry; null if the error is not retryable. */
     private final transient @Nullable Duration retryAfter;
 
-    private AittaException(ErrorReason reason, String message, @Nullable Duration retryAfter, @Nullable Throwable cause) {
+    private AittaException(
+            ErrorReason reason, String message, @Nullable Duration retryAfter, @Nullable Throwable cause) {
         super(message, cause);
         this.reason = reason;
         this.retryAfter = retryAfter;
@@ -163,7 +164,8 @@ public abstract sealed class AittaException extends RuntimeException {
          * @param retryAfter the minimum delay before a retry; null if none
          * @param cause null if there is none
          */
-        public Unavailable(ErrorReason reason, String message, @Nullable Duration retryAfter, @Nullable Throwable cause) {
+        public Unavailable(
+                ErrorReason reason, String message, @Nullable Duration retryAfter, @Nullable Throwable cause) {
             super(reason, message, retryAfter == null ? Duration.ZERO : retryAfter, cause);
         }
 

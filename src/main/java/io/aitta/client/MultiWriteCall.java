@@ -34,7 +34,9 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
      * @param failed creates the outcome for an error
      */
     record Outcomes<R, O>(
-            Function<R, List<O>> of, Function<O, @Nullable AittaException> failure, Function<AittaException, O> failed) {}
+            Function<R, List<O>> of,
+            Function<O, @Nullable AittaException> failure,
+            Function<AittaException, O> failed) {}
 
     private final Outcomes<R, O> convert;
     /** The outcome of each entry; null until the first response. */

@@ -129,7 +129,8 @@ final class Router {
     }
 
     /** The map from slots to partitions of a table; null if the table is unknown. */
-    @Nullable SlotMap slots(String table) {
+    @Nullable
+    SlotMap slots(String table) {
         TableView known = view.tables.get(table);
         return known == null ? null : known.slots;
     }

@@ -43,7 +43,8 @@ public final class Transaction {
     }
 
     /** Returns one of the transaction's keys, for routing. Any key will do, because all are in the same partition. */
-    @Nullable ByteString anyKey() {
+    @Nullable
+    ByteString anyKey() {
         return anyKey;
     }
 

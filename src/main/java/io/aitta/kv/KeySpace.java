@@ -118,7 +118,12 @@ public final class KeySpace {
      * @param mayHoldCollections false only if the partition has no collection and no chunked string. Setting a key then
      *     need not read the old value, because it has no further rows to delete
      */
-    KeySpace(@Nullable MeteredRows rows, SlotRange slots, long timestampMillis, long revision, boolean mayHoldCollections) {
+    KeySpace(
+            @Nullable MeteredRows rows,
+            SlotRange slots,
+            long timestampMillis,
+            long revision,
+            boolean mayHoldCollections) {
         this.rows = rows;
         this.slots = slots;
         this.timestampMillis = timestampMillis;

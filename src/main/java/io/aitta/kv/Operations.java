@@ -52,7 +52,8 @@ public final class Operations {
     }
 
     /** @param condition null: no condition; otherwise it must have a kind */
-    public static byte[] delete(ByteString key, @Nullable Condition condition, boolean returnPrevious, @Nullable SessionStamp session) {
+    public static byte[] delete(
+            ByteString key, @Nullable Condition condition, boolean returnPrevious, @Nullable SessionStamp session) {
         var delete = DeleteRequest.newBuilder().setKey(key).setReturnPrevious(returnPrevious);
         if (condition != null) {
             delete.setCondition(condition);

@@ -297,7 +297,8 @@ final class Waiters {
     }
 
     /** The waiter to try next; null if none can succeed. The caller must call {@link #served}, {@link #foundNothing} or {@link #hold}. */
-    @Nullable Waiter next() {
+    @Nullable
+    Waiter next() {
         return ready.isEmpty() ? null : nextQueue().waiters.first();
     }
 

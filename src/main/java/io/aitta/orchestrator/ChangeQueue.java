@@ -62,7 +62,8 @@ final class ChangeQueue {
     }
 
     /** The next request, or null if the queue is empty. */
-    @Nullable Waiting poll() {
+    @Nullable
+    Waiting poll() {
         return waiting.poll();
     }
 

@@ -85,7 +85,8 @@ final class Progress {
      * peer is not offered a second snapshot merely because that would be cheaper than entries. Otherwise a busy
      * partition might send snapshots forever.
      */
-    @Nullable Offer offer;
+    @Nullable
+    Offer offer;
     /** The latest send timestamp that the peer has echoed in a response. */
     long lastAckedSend = PrimaryRole.NO_ACK;
 

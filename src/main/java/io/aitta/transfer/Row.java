@@ -158,7 +158,8 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         }
     }
 
-    private static ByteString decode(String name, String text, String encodingName, UnaryOperator<@Nullable String> field) {
+    private static ByteString decode(
+            String name, String text, String encodingName, UnaryOperator<@Nullable String> field) {
         String encoding = field.apply(encodingName);
         if (encoding == null || encoding.isEmpty() || encoding.equals(UTF_8)) {
             return ByteString.copyFrom(text, StandardCharsets.UTF_8);

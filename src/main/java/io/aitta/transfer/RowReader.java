@@ -11,7 +11,8 @@ interface RowReader {
      * @throws Row.InvalidRowException if the row is invalid; the next call reads the row after it
      * @throws IOException if nothing more can be read
      */
-    @Nullable Row next() throws IOException;
+    @Nullable
+    Row next() throws IOException;
 
     /** The one-based line number at which the last row started. */
     long line();

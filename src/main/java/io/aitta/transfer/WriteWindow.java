@@ -58,7 +58,8 @@ public final class WriteWindow<T> {
      * @param bytes the size of what is written
      * @param then receives the result and null, or null and the error of the last attempt
      */
-    public void add(long bytes, Supplier<CompletionStage<T>> write, BiConsumer<@Nullable T, @Nullable AittaException> then) {
+    public void add(
+            long bytes, Supplier<CompletionStage<T>> write, BiConsumer<@Nullable T, @Nullable AittaException> then) {
         awaitCapacity(bytes);
         pending.add(new Pending<>(bytes, write, write.get(), then));
         pendingBytes += bytes;

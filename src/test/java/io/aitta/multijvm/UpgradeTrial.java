@@ -309,9 +309,8 @@ public final class UpgradeTrial {
     private String aitta(Build build, String... arguments) {
         var words = new ArrayList<>(List.of("--timeout", TIMEOUT.toSeconds() + "s"));
         words.addAll(List.of(arguments));
-        Shell.Result result = build.jar()
-                .map(jar -> runProcess(jar, words))
-                .orElseGet(() -> shell().run(words.toArray(String[]::new)));
+        Shell.Result result = build.jar().map(jar -> runProcess(jar, words)).orElseGet(() -> shell().run(
+                        words.toArray(String[]::new)));
         assertThat(result.status())
                 .as("aitta %s of %s: %s%s", List.of(arguments), build.name(), result.out(), result.err())
                 .isZero();

@@ -51,7 +51,8 @@ final class RpcPermission {
     }
 
     /** The table whose keys a request reads or writes, and whose quota it uses; null if it uses none. */
-    @Nullable String tableOfKeys(Message request) {
+    @Nullable
+    String tableOfKeys(Message request) {
         return role == Access.Role.ROLE_READ_ONLY || role == Access.Role.ROLE_READ_WRITE ? tableOf(request) : null;
     }
 

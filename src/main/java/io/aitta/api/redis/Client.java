@@ -65,7 +65,8 @@ public final class Client {
     public final Outbox outbox;
 
     /** The command that began most recently; null before the client's first command. */
-    @Nullable Command lastCommand;
+    @Nullable
+    Command lastCommand;
 
     long lastCommandNanos = System.nanoTime();
     ReplyMode replyMode = ReplyMode.ON;
@@ -98,7 +99,8 @@ public final class Client {
      * The routes with which commands are planned; null means the node's newest routes. They do not change while steps
      * are queued, so that all steps on a key share a {@link PartitionQueue}, even if the key's partition splits.
      */
-    @Nullable RoutingTable routes;
+    @Nullable
+    RoutingTable routes;
 
     boolean isClosing;
     /** Whether the connection is closed. */

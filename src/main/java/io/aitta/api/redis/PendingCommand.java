@@ -21,7 +21,8 @@ final class PendingCommand {
     boolean isInFlight;
 
     /** The command, for INFO commandstats; null if it was rejected before planning, or queued in a transaction. */
-    @Nullable Command running;
+    @Nullable
+    Command running;
 
     /** Whether the reply is suppressed, by CLIENT REPLY or by {@link #abandonPop}. */
     boolean isSilent;
@@ -32,7 +33,8 @@ final class PendingCommand {
      * The waiter of a blocking pop such as BLPOP, until its reply begins to be written; otherwise null. If the
      * connection closes before then, the popped elements are put back.
      */
-    @Nullable Waiter unsentPop;
+    @Nullable
+    Waiter unsentPop;
 
     /** Charged for outcomes that arrive before the rest of their group of steps: see {@link Step#holdOutcome}. */
     Reservation earlyOutcomes = Reservation.NONE;
@@ -44,7 +46,8 @@ final class PendingCommand {
     /** The serialized size of the outcomes that the steps of {@link #plan} have returned so far. */
     long outcomeBytes;
     /** The reply, or the part of a large reply that is not written yet; null until the command is done. */
-    @Nullable Reply reply;
+    @Nullable
+    Reply reply;
 
     PendingCommand(@Nullable RequestContext context, int protocol, long bytes) {
         this.context = context;

@@ -403,7 +403,8 @@ final class Pipeline {
     }
 
     /** Removes the next message or reply that can be written; null if there is none. */
-    @Nullable Reply nextOutput(ReplyWriter writer) {
+    @Nullable
+    Reply nextOutput(ReplyWriter writer) {
         var message = isInsideReply ? null : client.outbox.poll(client.waiter != null);
         if (message != null || runs.isEmpty() || runs.peek().reply == null) {
             return message;

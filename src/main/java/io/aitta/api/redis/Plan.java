@@ -20,7 +20,8 @@ public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
      */
     record Keyed(List<Step> steps, Function<List<RedisReply>, Plan> then) implements Plan {
         /** Completes when the messages that the steps have published are delivered; null if there are none. */
-        @Nullable CompletionStage<?> delivered(Publisher publisher) {
+        @Nullable
+        CompletionStage<?> delivered(Publisher publisher) {
             for (Step step : steps) {
                 // Only a script or transaction publishes, and that is one step.
                 if (step.outcome != null && step.outcome.getPublishedIn() != 0) {

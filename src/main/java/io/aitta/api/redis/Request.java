@@ -28,16 +28,19 @@ public final class Request extends Arguments {
      * For a script command, the lookup or storing of its script, which must complete before the command starts and
      * yields its handler. Null for other commands. See {@link ScriptCommands#prepare}.
      */
-    @Nullable CompletableFuture<Command.Handler> prepared;
+    @Nullable
+    CompletableFuture<Command.Handler> prepared;
 
     /** The script of a prepared EVAL or EVALSHA, whose size is charged with the request; otherwise an empty script. */
     Script script = Script.getDefaultInstance();
 
     /** The permission or quota error that kept a script command from being prepared; otherwise null. */
-    @Nullable RedisException rejection;
+    @Nullable
+    RedisException rejection;
 
     /** The table to whose quota this request was charged; null if it has not been charged. */
-    @Nullable String countedFor;
+    @Nullable
+    String countedFor;
 
     /** Whether the request was queued in a transaction. */
     boolean isQueued;

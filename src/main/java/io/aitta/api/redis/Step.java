@@ -57,9 +57,11 @@ public final class Step {
     PendingCommand run;
 
     /** The step's result; null while the step is pending, or if it has failed with {@link #error} instead. */
-    @Nullable Outcome outcome;
+    @Nullable
+    Outcome outcome;
 
-    @Nullable ApiException error;
+    @Nullable
+    ApiException error;
 
     /**
      * The log positions at which this write was applied; empty for a read. After a split, they may be in other
@@ -151,7 +153,8 @@ public final class Step {
      * The error to report for the command if this step has failed; otherwise null. If another of the command's steps
      * may have written, a rejection is reported as an unknown outcome, because the command may have partly run.
      */
-    @Nullable ApiException errorAmong(List<Step> steps) {
+    @Nullable
+    ApiException errorAmong(List<Step> steps) {
         return error != null && !error.isOutcomeUnknown() && steps.stream().anyMatch(Step::mayHaveWritten)
                 ? ApiException.outcomeUnknown("a part of it has failed: " + error.message(), false)
                 : error;

@@ -42,7 +42,8 @@ public final class TableScan {
      * @param options the source of the flags {@code keys_only}, {@code ordered} and {@code relaxed}. Its other fields
      *     are ignored
      */
-    TableScan(SlotReader reader, ResolvedRange range, ScanRequest options, @Nullable Cursor cursor, Reservation memory) {
+    TableScan(
+            SlotReader reader, ResolvedRange range, ScanRequest options, @Nullable Cursor cursor, Reservation memory) {
         this.reader = reader;
         this.range = range;
         this.options = options;
@@ -126,7 +127,8 @@ public final class TableScan {
                 new SlotRange(Math.max(share.slots().first(), reached), last), key, share.partition(), page.snapshot());
     }
 
-    private CompletionStage<List<Row>> merge(@Nullable ByteString after, int maxRows, int maxBytes, long deadlineNanos) {
+    private CompletionStage<List<Row>> merge(
+            @Nullable ByteString after, int maxRows, int maxBytes, long deadlineNanos) {
         var from = Cursor.at(range.slots(), after);
         var merged = new OrderedPage(maxRows, maxBytes, memory);
         SlotReader.Attempt attempt = share -> {

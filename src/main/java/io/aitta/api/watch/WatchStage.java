@@ -85,7 +85,8 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         /** The number of the last request. Responses to earlier ones are ignored. */
         int request;
         /** Changes that have arrived and wait to be sent; null if there are none. */
-        @Nullable Changes unsent;
+        @Nullable
+        Changes unsent;
 
         PartitionWatch(WatchPosition position) {
             this.position = position;

@@ -114,7 +114,8 @@ final class TableCommand extends CommandGroup {
     }
 
     /** Builds a create-table request. Null arguments select the cluster's defaults. */
-    static CreateTableRequest.Builder createRequest(String name, @Nullable Integer partitions, @Nullable Integer replicas) {
+    static CreateTableRequest.Builder createRequest(
+            String name, @Nullable Integer partitions, @Nullable Integer replicas) {
         var request = CreateTableRequest.newBuilder().setName(name);
         if (partitions != null) {
             Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);

@@ -144,7 +144,8 @@ public final class DataCommands {
         }
     }
 
-    private static RedisReply runCommands(RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer) throws Rejected {
+    private static RedisReply runCommands(RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer)
+            throws Rejected {
         if (mayReadTime(request)) {
             keys.tick();
         }

@@ -167,7 +167,8 @@ public final class Invocation extends Arguments {
     }
 
     /** The packer for a large reply; null if the reply must not be packed. */
-    @Nullable ReplyPacker packer() {
+    @Nullable
+    ReplyPacker packer() {
         return packer;
     }
 

@@ -94,7 +94,12 @@ public final class Elements {
 
     /** @param header the key's current row; null to begin with an empty collection */
     private Elements(
-            KeySpace keys, ByteString key, ValueType type, @Nullable StoredValue header, long timeToLiveMillis, boolean isRaw) {
+            KeySpace keys,
+            ByteString key,
+            ValueType type,
+            @Nullable StoredValue header,
+            long timeToLiveMillis,
+            boolean isRaw) {
         this.keys = keys;
         this.key = key;
         this.type = type;
@@ -255,7 +260,8 @@ public final class Elements {
      *     collection
      * @return whether the visitor stopped the iteration
      */
-    public boolean visit(ByteString from, @Nullable ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
+    public boolean visit(
+            ByteString from, @Nullable ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
         if (packed != null) {
             keys.checkTime();
             byte[] end = to == null ? null : packedName(to);

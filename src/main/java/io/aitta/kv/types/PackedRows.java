@@ -105,7 +105,8 @@ public final class PackedRows {
      * The value of the named row; null if there is no such row. The result is a copy, so that it does not keep all rows
      * in memory.
      */
-    @Nullable ByteString get(byte[] name) {
+    @Nullable
+    ByteString get(byte[] name) {
         int index = search(name);
         return index < 0 ? null : value(index);
     }
@@ -124,7 +125,11 @@ public final class PackedRows {
      * @param hiddenBytes how many leading bytes (the generation) are cut off each name before the visitor gets it
      */
     boolean visit(
-            byte[] from, byte @Nullable [] to, boolean reverse, int hiddenBytes, BiPredicate<ByteString, ByteString> visitor) {
+            byte[] from,
+            byte @Nullable [] to,
+            boolean reverse,
+            int hiddenBytes,
+            BiPredicate<ByteString, ByteString> visitor) {
         int first = countBefore(from);
         int end = to == null ? count() : countBefore(to);
         for (int step = 0; step < end - first; step++) {
@@ -139,7 +144,8 @@ public final class PackedRows {
     // ---- changing -----------------------------------------------------------------------------------------------
 
     /** Returns a copy in which the named row is added or replaced; null if the copy would exceed {@link #MAX_BYTES}. */
-    @Nullable PackedRows with(byte[] name, ByteString value) {
+    @Nullable
+    PackedRows with(byte[] name, ByteString value) {
         int index = search(name);
         int first = index < 0 ? -index - 1 : index;
         int end = index < 0 ? first : first + 1;

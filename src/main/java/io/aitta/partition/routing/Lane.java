@@ -100,7 +100,8 @@ final class Lane {
          * Why the outcome of an attempt to write this batch is unknown; null if no attempt has ended that way. Once
          * this is set, the batch is <em>in doubt</em>: it may have taken effect, even if a later attempt is rejected.
          */
-        @Nullable String unknownReason;
+        @Nullable
+        String unknownReason;
 
         /** Whether one of the writes has a script, which may keep the primary busy beyond the deadlines. */
         boolean hasScript;
@@ -118,7 +119,8 @@ final class Lane {
         boolean mayBeFollowed = true;
 
         /** The primary's response, kept until all earlier batches have their outcomes too. Null until it arrives. */
-        @Nullable List<WriteReply> outcomes;
+        @Nullable
+        List<WriteReply> outcomes;
 
         /**
          * Whether the batch uses {@code Acknowledgement.FAST}. Such a batch is never sent again: the prefix that was
@@ -139,7 +141,8 @@ final class Lane {
     /**
      * The hash slots whose writes go to this lane. Null until the parent partition's lane hands them over in a split.
      */
-    @Nullable SlotRange slots;
+    @Nullable
+    SlotRange slots;
 
     private final TableLanes table;
     private final ArrayDeque<QueuedWrite> queue = new ArrayDeque<>();

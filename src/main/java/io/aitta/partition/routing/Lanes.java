@@ -42,7 +42,12 @@ final class Lanes {
             List<Integer> tags,
             long deadlineNanos) {
         /** An attempt whose operations are never deferred. */
-        Attempt(PartitionId partition, @Nullable SessionStamp stamp, boolean fast, List<byte[]> operations, long deadlineNanos) {
+        Attempt(
+                PartitionId partition,
+                @Nullable SessionStamp stamp,
+                boolean fast,
+                List<byte[]> operations,
+                long deadlineNanos) {
             this(partition, stamp, fast, operations, List.of(), deadlineNanos);
         }
     }

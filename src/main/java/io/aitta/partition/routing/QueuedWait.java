@@ -78,7 +78,8 @@ final class QueuedWait extends QueuedWrite {
      * The waiters of the lane that has sent this command to its primary. Null whenever no primary can have the command:
      * before it is sent, after an attempt that is known to have left no registration, and after the wait has ended.
      */
-    @Nullable LaneWaiters home;
+    @Nullable
+    LaneWaiters home;
 
     private State state = State.QUEUED;
     private Intent intent = Intent.WAIT;

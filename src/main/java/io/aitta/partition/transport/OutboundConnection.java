@@ -50,7 +50,11 @@ final class OutboundConnection {
      *
      * @param source the local address to connect from; null means any
      */
-    record Dialer(@Nullable InetSocketAddress source, Optional<NodeTls> tls, HealthMonitor health, IntSupplier clusterVersion) {}
+    record Dialer(
+            @Nullable InetSocketAddress source,
+            Optional<NodeTls> tls,
+            HealthMonitor health,
+            IntSupplier clusterVersion) {}
 
     final String host;
     final int port;

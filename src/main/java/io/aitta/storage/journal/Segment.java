@@ -175,7 +175,8 @@ final class Segment implements Closeable {
     }
 
     /** The segment's index file; null if it has none yet. */
-    @Nullable SegmentIndexFile indexFile() {
+    @Nullable
+    SegmentIndexFile indexFile() {
         return indexFile;
     }
 

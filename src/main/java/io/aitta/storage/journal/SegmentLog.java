@@ -224,7 +224,8 @@ final class SegmentLog implements BinlogReader {
      * @param summary null if the segment has no valid index file
      * @return whether the index has the segment's records now; otherwise the caller must scan the segment
      */
-    private boolean add(long number, SegmentIndexFile.@Nullable Summary summary, boolean isWritable) throws IOException {
+    private boolean add(long number, SegmentIndexFile.@Nullable Summary summary, boolean isWritable)
+            throws IOException {
         var indexed = summary == null ? Optional.<Segment>empty() : Segment.of(disk, pathOf(number), number, summary);
         active = indexed.isPresent() ? indexed.get() : Segment.open(disk, pathOf(number), number, isWritable);
         bySlot.put(slotOf(number), active);

@@ -25,7 +25,8 @@ record CleanRanges(long generation, List<CleanRange> ranges) implements RowCache
     }
 
     /** The range in which a visit of the wanted keys begins; null if there is none. */
-    @Nullable CleanRange atStartOf(Range wanted, boolean reverse) {
+    @Nullable
+    CleanRange atStartOf(Range wanted, boolean reverse) {
         for (var range : ranges) {
             if (range.hasStartOf(wanted, reverse)) {
                 return range;

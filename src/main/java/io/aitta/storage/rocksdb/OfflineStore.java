@@ -65,7 +65,10 @@ public final class OfflineStore {
 
     private static final class Counts {
         final PartitionId partition;
-        @Nullable ApplyStateRecord applyState;
+
+        @Nullable
+        ApplyStateRecord applyState;
+
         final long[] kinds = new long[RowLayout.ORDERED + 1];
         /**
          * The number of separate collection rows that the replica should have, according to the headers of its keys.

@@ -140,7 +140,8 @@ final class PrimaryTransfers {
         return all;
     }
 
-    private Optional<Wanted> target(PartitionInfo partition, NodeId primary, @Nullable Move move, ReconcileContext now) {
+    private Optional<Wanted> target(
+            PartitionInfo partition, NodeId primary, @Nullable Move move, ReconcileContext now) {
         boolean isUrgent = isLeaving(now.topology(), primary);
         if (move != null && !isUrgent || primary.equals(now.topology().preferredPrimaryOf(partition)) && !isUrgent) {
             return Optional.empty();

@@ -20,7 +20,8 @@ record ReconcileContext(
         PendingCommands commands,
         long nowNanos) {
     /** The last report on a partition; null if there is none, or if the topology knows a primary of a later term. */
-    @Nullable PartitionReport report(PartitionId partition) {
+    @Nullable
+    PartitionReport report(PartitionId partition) {
         var report = reports.get(partition);
         boolean isOutdated = report != null
                 && topology.partition(partition)

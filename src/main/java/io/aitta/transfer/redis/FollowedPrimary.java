@@ -115,12 +115,14 @@ final class FollowedPrimary implements AutoCloseable {
     }
 
     /** The replication link; null while there is no connection to the primary. */
-    @Nullable ReplicationLink link() {
+    @Nullable
+    ReplicationLink link() {
         return link;
     }
 
     /** The measurement of this primary's lag; null while there is no connection to the primary. */
-    @Nullable ReplicationLag lag() {
+    @Nullable
+    ReplicationLag lag() {
         return lag;
     }
 

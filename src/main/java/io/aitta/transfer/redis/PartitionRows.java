@@ -225,7 +225,8 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         }
 
         /** The current event; null after the last. */
-        @Nullable Event event() throws IOException {
+        @Nullable
+        Event event() throws IOException {
             while (eventIndex == events.size() && position < size) {
                 events = BackupEvents.parseFrom(take(take(Integer.BYTES).getInt()))
                         .getEventsList();
@@ -248,7 +249,8 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         }
 
         /** Returns the next row, and moves past it; null if the next row does not belong to this key. */
-        @Nullable HashField nextRow(ByteString key) throws IOException {
+        @Nullable
+        HashField nextRow(ByteString key) throws IOException {
             while (hasRowsOf(key)) {
                 if (rowIndex < event().getFieldsCount()) {
                     return event().getFields(rowIndex++);

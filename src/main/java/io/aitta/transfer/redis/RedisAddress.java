@@ -31,7 +31,13 @@ import redis.clients.jedis.JedisClientConfig;
  * @param ca a PEM file with the certificate authority for TLS; null for the system's certificate authorities
  */
 public record RedisAddress(
-        boolean tls, @Nullable String user, @Nullable String password, String host, int port, Optional<Integer> database, @Nullable Path ca) {
+        boolean tls,
+        @Nullable String user,
+        @Nullable String password,
+        String host,
+        int port,
+        Optional<Integer> database,
+        @Nullable Path ca) {
     private static final Pattern URL = Pattern.compile(
             "redis(?<tls>s)?://(?:(?:(?<user>[^:]+)?:)?(?<password>.+)?@)?(?<host>[\\w.-]+|\\[[\\w:.]+])"
                     + "(?::(?<port>\\d{1,5}))?(?:/(?<database>\\d{1,9})?)?");

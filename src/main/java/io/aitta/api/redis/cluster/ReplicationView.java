@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  *     standalone
  * @param isCluster whether the table presents itself as a Redis Cluster
  */
-public record ReplicationView(@Nullable Member master, List<Member> replicas, boolean allAreMasters, boolean isCluster) {
+public record ReplicationView(
+        @Nullable Member master, List<Member> replicas, boolean allAreMasters, boolean isCluster) {
     /**
      * The constant that is reported as every replication offset. It is not 0, because the Lettuce client does not read
      * from a replica with offset 0.

@@ -56,7 +56,8 @@ public final class Invalidations {
     }
 
     /** Removes all pending invalidations, and returns them as one message; null if there are none. */
-    @Nullable Reply poll() {
+    @Nullable
+    Reply poll() {
         return isPending ? take() : null;
     }
 

@@ -227,7 +227,8 @@ public final class SetCommands {
     private static final class SmallestMembers implements Predicate<ByteString> {
         final TreeSet<ByteString> members = new TreeSet<>(Elements.ORDER);
         /** The smallest member that did not fit, at which the next pass begins; null if all members fit. */
-        @Nullable ByteString next;
+        @Nullable
+        ByteString next;
 
         private long bytes;
 

@@ -144,7 +144,8 @@ public final class StreamCommands {
         boolean trims;
 
         /** The producer id of IDMP or IDMPAUTO; null if XADD has neither option. */
-        @Nullable ByteString producer;
+        @Nullable
+        ByteString producer;
 
         /** The idempotent id of IDMP; null without that option. IDMPAUTO derives the id from the entry's fields. */
         private @Nullable ByteString name;

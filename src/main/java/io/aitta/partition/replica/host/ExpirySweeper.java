@@ -47,7 +47,8 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
      * @param nextMillis the earliest expiry time of the replica's keys, in Unix milliseconds; null if the search has
      *     failed
      */
-    private record Searched(LocalReplica replica, long dueMillis, @Nullable Long nextMillis, @Nullable Throwable failure)
+    private record Searched(
+            LocalReplica replica, long dueMillis, @Nullable Long nextMillis, @Nullable Throwable failure)
             implements Command {}
 
     private static final int PARTITIONS_AT_ONCE = 4;

@@ -76,7 +76,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     record Pull(NodeId receiver, long transfer, long correlation, Position position, Consumer<Reply> replyTo)
             implements Command {}
 
-    private record HistoryRead(Pull pull, @Nullable List<Entry> entries, @Nullable Throwable failure) implements Command {}
+    private record HistoryRead(Pull pull, @Nullable List<Entry> entries, @Nullable Throwable failure)
+            implements Command {}
 
     /** The receiver no longer needs the snapshot. A timer sends this too, if the receiver is silent for too long. */
     record Release(long transfer) implements Command {}
@@ -124,9 +125,11 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
 
         long lastCorrelation;
         /** Where the next chunk begins; null after the last row, and after the last entry. */
-        @Nullable Position next;
+        @Nullable
+        Position next;
         /** The request for which the binlog is being read; null if there is none. */
-        @Nullable Pull reading;
+        @Nullable
+        Pull reading;
         /**
          * The bytes by which the responses so far have exceeded the chunk size, and that no {@link Skipped} response
          * has made up for yet.

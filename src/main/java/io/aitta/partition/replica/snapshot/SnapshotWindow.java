@@ -32,7 +32,8 @@ final class SnapshotWindow {
         /** The number of requests in flight when this one was sent, including itself. */
         final int inFlight;
         /** Null until the response has arrived. */
-        @Nullable Reply reply;
+        @Nullable
+        Reply reply;
 
         Request(long correlation, long sentNanos, int inFlight) {
             this.correlation = correlation;
@@ -106,7 +107,8 @@ final class SnapshotWindow {
      * Removes the oldest request and returns its response; returns null, and removes nothing, if that response has not
      * arrived.
      */
-    @Nullable Reply take() {
+    @Nullable
+    Reply take() {
         return requests.isEmpty() || requests.peek().reply == null ? null : requests.remove().reply;
     }
 

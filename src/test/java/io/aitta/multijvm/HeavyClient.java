@@ -30,13 +30,15 @@ final class HeavyClient {
     private static final int MAX_VALUE = 512 << 10;
     private static final int MAX_KEYS = 10_000;
     private static final Duration DEADLINE = Duration.ofSeconds(15);
+    private static final Duration DEADLINE_WITHOUT_FAULTS = Duration.ofMinutes(2);
 
     private record Request(List<Map.Entry<ByteString, ByteString>> entries, AittaFuture<List<WriteOutcome>> response) {}
 
-    private final AittaTable table;
+    private final Cluster cluster;
     private final Random random;
     private final List<Request> requests = new ArrayList<>();
     private final List<AittaFuture<?>> beyondLimits = new ArrayList<>();
+    private AittaTable table;
     private int keys;
     private long acknowledged;
 
@@ -47,6 +49,7 @@ final class HeavyClient {
                         .setName(TABLE)
                         .setPartitions(1)
                         .build());
+        this.cluster = cluster;
         this.table = client.table(TABLE);
         this.random = random;
     }
@@ -67,6 +70,22 @@ final class HeavyClient {
                         .toArray(Operation[]::new))));
     }
 
+    /**
+     * Sends and verifies the requests once more, after the faults have ended. All writes within the limits must now be
+     * acknowledged.
+     */
+    void verifyWithoutFaults() {
+        // A new client, because gRPC remembers the address of a closed LossyServers proxy for up to 30 seconds.
+        table = cluster.client(DEADLINE_WITHOUT_FAULTS).table(TABLE);
+        begin();
+        for (var request : requests) {
+            assertThat(request.response().await())
+                    .filteredOn(outcome -> !(outcome instanceof WriteOutcome.Written))
+                    .isEmpty();
+        }
+        verify();
+    }
+
     private void set(int count, int valueBytes) {
         var entries = IntStream.range(0, count)
                 .mapToObj(i -> Map.entry(Load.bytes("within/" + keys++), bytes(valueBytes)))
@@ -83,11 +102,11 @@ final class HeavyClient {
     /** Checks the requests since the last call, and removes their keys. The partition must have a primary. */
     void verify() {
         assertThat(beyondLimits)
-                .allSatisfy(response -> assertThat(respondOf(response)).isEmpty());
+                .allSatisfy(response -> assertThat(resultOf(response)).isEmpty());
         assertThat(table.multiGet("beyond/value", "beyond/{transaction}").await())
                 .allMatch(ReadOutcome.Missing.class::isInstance);
         for (var request : requests) {
-            respondOf(request.response()).ifPresent(outcomes -> findAcknowledged(request.entries(), outcomes));
+            resultOf(request.response()).ifPresent(outcomes -> findAcknowledged(request.entries(), outcomes));
         }
         table.deleteRange(KeyRange.ofPrefix("within/")).await();
         beyondLimits.clear();
@@ -112,7 +131,7 @@ final class HeavyClient {
     }
 
     /** Empty if the request has failed. */
-    private static <T> Optional<T> respondOf(AittaFuture<T> response) {
+    private static <T> Optional<T> resultOf(AittaFuture<T> response) {
         try {
             return Optional.of(response.await());
         } catch (AittaException failed) {

@@ -58,6 +58,9 @@ class DataFixturesTest {
             "XREADGROUP GROUP workers ann STREAMS stream >",
             "PFADD visitors a b c",
             "GEOADD places 13.361389 38.115556 palermo",
+            "ARSET array 0 a b",
+            "ARSET array 5000 c",
+            "XADD idempotent IDMP producer name * f a",
             "SELECT ordered",
             "MSET b 2 a 1",
             "SELECT split",
@@ -74,6 +77,8 @@ class DataFixturesTest {
             "ZADD large-zset 0.5 later",
             "XADD stream 3-1 f c",
             "XACK stream workers 1-1",
+            "ARSET array 1 later",
+            "XADD idempotent IDMP producer name * f a",
             "SELECT split",
             "SET k7 later");
 
@@ -96,6 +101,9 @@ class DataFixturesTest {
             "XPENDING stream workers",
             "PFCOUNT visitors",
             "GEOHASH places palermo",
+            "ARGET array 1",
+            "ARGET array 5000",
+            "XLEN idempotent",
             "SELECT ordered",
             "MGET a b",
             "SELECT split",

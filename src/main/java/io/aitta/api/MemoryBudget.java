@@ -32,7 +32,8 @@ public final class MemoryBudget {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryBudget.class);
 
     /**
-     * Unauthenticated accounts are compared at this granularity, so that idle connections are evicted before new ones.
+     * For eviction, the memory of unauthenticated connections is rounded down to a multiple of this size. Among those
+     * with the most memory, the oldest is evicted, so that a new connection has time to authenticate.
      */
     private static final int SIZE_CLASS_BYTES = 256 << 10;
     /** The least that counts as a large consumer, so that a connection with one value in transit is not one. */

@@ -217,7 +217,7 @@ public final class Evaluator {
     private String ownNode = "";
 
     /**
-     * The number of the newest entry. It orders waiters and published messages, and supplies the lane epochs of
+     * The number of the newest entry. It orders waiters and published messages, and supplies the waiter epochs of
      * {@link Waiters}. It begins at the applied log index, so it only grows from one primary to the next. The bits
      * above {@link #INDEX_BITS} hold the recovery epoch, because a forced recovery can shorten the log.
      */
@@ -364,7 +364,7 @@ public final class Evaluator {
 
     /**
      * Registers a lane's long poll for the results of its waiters. The response is in the {@link Result#deliveries} of
-     * the first entry that has news for the lane: a result, a liveness check, or a changed lane epoch.
+     * the first entry that has news for the lane: a result, a liveness check, or a changed waiter epoch.
      */
     public void poll(Wait poll, long nowMillis) {
         advanceTime(nowMillis);

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The blocked commands (<em>waiters</em>) of a partition, at its primary. Each node registers its waiters through its
  * <em>lane</em>, which is its queue of writes for the partition. Waiters are soft state, which is lost with the
- * {@link Evaluator}. The primary assigns a new <em>lane epoch</em> to each lane that it does not know, and a lane that
+ * {@link Evaluator}. The primary assigns a new <em>waiter epoch</em> to each lane that it does not know, and a lane that
  * sees its epoch change registers its waiters again. Not thread-safe.
  *
  * <p>An element that is popped for a dead node is lost. So a waiter of another node takes an element only if its lane
@@ -59,7 +59,7 @@ final class Waiters {
     private static final Comparator<Waiter> OLDEST_FIRST =
             Comparator.comparingLong(Waiter::since).thenComparingLong(Waiter::arrival);
 
-    /** The primary's record of one node's lane: its waiters by id, its lane epoch, and its liveness. */
+    /** The primary's record of one node's lane: its waiters by id, its waiter epoch, and its liveness. */
     static final class Lane {
         final ByteString id;
         final String node;
@@ -81,7 +81,7 @@ final class Waiters {
         long deliveredBelow;
 
         /**
-         * The lane epoch that the lane sent with its outstanding poll; negative if no poll is outstanding. If it
+         * The waiter epoch that the lane sent with its outstanding poll; negative if no poll is outstanding. If it
          * differs from {@link #epoch}, the poll gets a response at once, so that the lane registers its waiters again.
          */
         long polledEpoch = -1;
@@ -188,7 +188,7 @@ final class Waiters {
     /**
      * Records that a message from a lane has arrived, which ends any liveness check, and returns the lane.
      *
-     * @param epoch the lane epoch to assign if this primary does not know the lane yet
+     * @param epoch the waiter epoch to assign if this primary does not know the lane yet
      */
     Lane heardFrom(Wait wait, long epoch, long nowMillis) {
         var lane = lanes.get(wait.getLane());

@@ -22,7 +22,10 @@ final class PendingCall extends AtomicReference<@Nullable PipelineResult> {
     final boolean ownsId;
     /** The approximate heap size of the call. */
     final long bytes;
-    /** The number of values that the call reads, such as the number of keys of a MultiGet; 0 for a write. */
+    /**
+     * The number of reads that the call counts as in the {@link PipelineWindow}: the number of keys for a MultiGet, 1
+     * for a Get, a ScanPage or an Execute, and 0 for all other calls.
+     */
     final int reads;
     /** Whether the call is counted among the node's requests in flight. */
     final boolean admitted;

@@ -91,8 +91,9 @@ public final class LocalReplica {
     private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     /**
-     * The maximum number of port threads that run Redis read commands on this replica at once. It equals the number of
-     * the ports' workers, so only slow reads reach the limit.
+     * The maximum number of threads of the client ports that run Redis read commands on this replica at once. Further
+     * reads wait in the replica's queue, so that slow reads cannot occupy all threads. The Redis port has this many
+     * workers by default, and starts more only while some of them are busy with slow reads.
      */
     private static final int MAX_CONCURRENT_COMMANDS =
             Math.max(2, Math.min(16, Runtime.getRuntime().availableProcessors()));

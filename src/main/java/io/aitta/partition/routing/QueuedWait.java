@@ -96,7 +96,10 @@ final class QueuedWait extends QueuedWrite {
      */
     long acknowledgesBelow;
 
-    /** The waiter epoch (see {@link LaneWaiters}) in which the primary last registered this waiter; 0 if none. */
+    /**
+     * The waiter epoch in which the primary last registered this waiter; 0 if none. That epoch grows whenever the
+     * primary has lost this node's waiters, for example after a failover, and older waiters must then register again.
+     */
     long epoch;
 
     /**

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * {@code mvn verify -Ppackaging -Dit.test=DashboardPicturesIT -Daitta.dashboard.pictures=true}.
  */
 @Tag("packaging")
-@Timeout(400)
+@Timeout(600)
 @EnabledIfSystemProperty(
         named = "aitta.dashboard.pictures",
         matches = "true",
@@ -34,8 +34,10 @@ import org.junit.jupiter.api.io.TempDir;
 class DashboardPicturesIT {
     private static final Path PICTURES = Path.of("docs", "images");
     private static final Duration CLIENT_LIMIT = Duration.ofSeconds(20);
-    /** How long the nodes collect the history for the charts before the first picture. */
-    private static final Duration WATCHED = Duration.ofSeconds(75);
+    /** How long the nodes serve requests before the first picture, so that their JVMs are warm. */
+    private static final Duration WARM_UP = Duration.ofSeconds(150);
+    /** Loading the page takes CPU time from the nodes. After this time, their latencies no longer show that. */
+    private static final Duration AFTER_LOADING = Duration.ofSeconds(20);
 
     @RegisterExtension
     final Stage stage = new Stage();
@@ -83,18 +85,21 @@ class DashboardPicturesIT {
         try (var browser = Chromium.start(Chromium.installed().orElseThrow(), dir);
                 var page = browser.newPage();
                 var phone = browser.newPage();
-                var some = new Traffic(client.table("orders"), 6, 3_000);
-                var more = new Traffic(client.table("sessions"), 3, 200)) {
-            Await.pass(WATCHED);
+                var some = new Traffic(client.table("orders"), 2, 3_000);
+                var more = new Traffic(client.table("sessions"), 1, 200)) {
+            Await.pass(WARM_UP);
             page.size(1360, 1400, false);
             page.prefer("light");
             page.open(DashboardIT.pageOf(cluster.node(1)));
-            page.await("said('#chart-cpu .value').endsWith('%') && all('#cluster-map .cell').length > 0", WATCHED);
+            page.await("said('#chart-cpu .value').endsWith('%') && all('#cluster-map .cell').length > 0", WARM_UP);
+            Await.pass(AFTER_LOADING);
+            page.await("all('.tile').every((tile) => tile.scrollWidth <= tile.clientWidth)");
             page.screenshot(PICTURES.resolve("dashboard.png"));
             phone.size(390, 1180, true);
             phone.prefer("light");
             phone.open(DashboardIT.pageOf(cluster.node(2)));
-            phone.await("said('#chart-cpu .value').endsWith('%') && all('#cluster-map .cell').length > 0", WATCHED);
+            phone.await("said('#chart-cpu .value').endsWith('%') && all('#cluster-map .cell').length > 0", WARM_UP);
+            Await.pass(AFTER_LOADING);
             phone.screenshot(PICTURES.resolve("dashboard-phone.png"));
             page.prefer("dark");
             page.click("#keys-prefix");

@@ -93,6 +93,8 @@ final class ExpiringKeys implements AutoCloseable {
             expiring.groups.add(
                     new Group(keys, begin + timeToLive.toNanos() - GRAIN_NANOS, end + timeToLive.toNanos()));
         }
+        // If writing was slow, a test's fault follows at once, and its victim is back only after all keys have expired.
+        expiring.readers.forEach(reader -> reader.awaitSeen(expiring.groups.get(GROUPS - 1)));
         expiring.readers.forEach(reader -> reader.thread.start());
         return expiring;
     }
@@ -136,6 +138,14 @@ final class ExpiringKeys implements AutoCloseable {
                     LockSupport.parkNanos(PAUSE_NANOS);
                 }
             }
+        }
+
+        /** Reads a group until it has found one of its keys. */
+        void awaitSeen(Group group) {
+            Await.until(name + " sees a key in its time", FIRST.plus(STEP.multipliedBy(GROUPS)), () -> {
+                look(group);
+                return seen.get() > 0;
+            });
         }
 
         private void look(Group group) {

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("shared")
 class BenchIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    /** A run measures nothing if the batches of its warm-up outlast it, which happens while the JVMs are cold. */
+    private static final int ATTEMPTS = 10;
 
     @RegisterExtension
     final Stage stage = new Stage();
@@ -54,16 +56,20 @@ class BenchIT {
                     0,
                     true,
                     TIMEOUT);
-            var bench = new Bench(BenchStore.of(client.table(table)), plan, second -> {});
-            assertThat(bench.load()).isTrue();
-            BenchReport report = bench.run();
-            stage.say(
-                    "%s, workload %s: %.0f/s; in us: %s",
-                    pipelining ? "pipeline" : "unary", workload.word(), report.perSecond(), report.latencies());
-            assertThat(report.errors()).isEmpty();
-            assertThat(report.missing()).isZero();
-            assertThat(report.timedOut()).isZero();
-            assertThat(report.operations()).isPositive();
+            long operations = 0;
+            for (int attempt = 0; attempt < ATTEMPTS && operations == 0; attempt++) {
+                var bench = new Bench(BenchStore.of(client.table(table)), plan, second -> {});
+                assertThat(bench.load()).isTrue();
+                BenchReport report = bench.run();
+                stage.say(
+                        "%s, workload %s: %.0f/s; in us: %s",
+                        pipelining ? "pipeline" : "unary", workload.word(), report.perSecond(), report.latencies());
+                assertThat(report.errors()).isEmpty();
+                assertThat(report.missing()).isZero();
+                assertThat(report.timedOut()).isZero();
+                operations = report.operations();
+            }
+            assertThat(operations).isPositive();
         }
     }
 }

@@ -19,6 +19,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -179,11 +180,17 @@ final class Cluster implements AutoCloseable {
 
     /** The newest topology that any node knows. */
     Topology topology() {
-        return nodes.stream()
-                .map(this::topologyOf)
-                .flatMap(Optional::stream)
-                .max(Comparator.comparingLong(Topology::getEpoch))
-                .orElseThrow(() -> new AssertionError("no node tells the topology"));
+        return topology(nodes);
+    }
+
+    /** The newest topology that one of these nodes knows. Asks again while none of them responds in time. */
+    Topology topology(List<NodeProcess> asked) {
+        var known = new ArrayList<Topology>();
+        Await.until("some node tells the topology", Duration.ofSeconds(20), () -> {
+            asked.forEach(node -> topologyOf(node).ifPresent(known::add));
+            return !known.isEmpty();
+        });
+        return Collections.max(known, Comparator.comparingLong(Topology::getEpoch));
     }
 
     /** The topology as a node knows it; empty if the node does not respond. */

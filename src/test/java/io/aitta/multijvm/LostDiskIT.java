@@ -16,6 +16,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -163,7 +164,7 @@ class LostDiskIT {
                 key -> assertThat(table.get(key).await().orElseThrow().utf8()).isEqualTo(key));
         survivor.restart();
         assertThat(survivor.log()).containsOnlyOnce("has forced the new cluster");
-        assertThat(cluster.topologyOf(survivor).orElseThrow().getClusterId()).isEqualTo(clusterId);
+        assertThat(cluster.topology(List.of(survivor)).getClusterId()).isEqualTo(clusterId);
         assertThat(shell.run("wait-healthy", "--timeout", "2m").status()).isZero();
     }
 

@@ -8,6 +8,7 @@ import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Topology;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -46,7 +47,7 @@ class PausedNodeIT {
                             .setReplicas(1)
                             .build());
             Await.until(() -> paused + " is removed", Duration.ofSeconds(20), () -> cluster.allBut(paused).stream()
-                    .allMatch(node -> isDown(cluster.topologyOf(node).orElseThrow(), paused)));
+                    .allMatch(node -> isDown(cluster.topology(List.of(node)), paused)));
             stage.say("%s is removed", paused);
             // The node serves waiting requests as soon as it resumes. It must not respond with its outdated state.
             var responses = stale.readFromTheNode();

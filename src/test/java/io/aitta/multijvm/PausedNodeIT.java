@@ -21,6 +21,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class PausedNodeIT {
     /** How often a node is paused. More: {@code -Daitta.pause.rounds=5}. */
     private static final int ROUNDS = Integer.getInteger("aitta.pause.rounds", 1);
+    /** Further rounds while no request has failed. A pause can be hardly longer than the deadline of the load. */
+    private static final int SPARE_ROUNDS = 5;
 
     @RegisterExtension
     final Stage stage = new Stage();
@@ -69,7 +71,7 @@ class PausedNodeIT {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var table = stage.ownTable();
         try (var load = Load.on(cluster, table, stage.random())) {
-            for (int i = 0; i < ROUNDS; i++) {
+            for (int i = 0; i < ROUNDS + (load.failures().isEmpty() ? SPARE_ROUNDS : 0); i++) {
                 var paused = cluster.withMostPrimaries();
                 var stale = StaleReader.of(paused, cluster, table, stage.random());
                 paused.pause();

@@ -1,5 +1,7 @@
 package io.aitta.common;
 
+import static java.util.Objects.requireNonNull;
+
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -32,7 +34,7 @@ public final class DurationText {
             long millis = 0;
             Matcher parts = PART.matcher(whole);
             while (parts.find()) {
-                long unit = UNIT_MILLIS.get(parts.group(3));
+                long unit = requireNonNull(UNIT_MILLIS.get(parts.group(3)));
                 String thousandths = parts.group(2) == null ? "0" : (parts.group(2) + "00").substring(0, 3);
                 millis = Math.addExact(millis, Math.multiplyExact(Long.parseLong(parts.group(1)), unit));
                 millis = Math.addExact(millis, Long.parseLong(thousandths) * unit / 1_000);

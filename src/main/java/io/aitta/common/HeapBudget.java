@@ -1,5 +1,7 @@
 package io.aitta.common;
 
+import static java.util.Objects.requireNonNull;
+
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.function.LongSupplier;
@@ -29,7 +31,7 @@ public final class HeapBudget {
 
     /** The pool that counts a share's use. A share whose owner counts for itself uses {@link #measure} instead. */
     public HeapPool pool(HeapShare share) {
-        return pools.get(share);
+        return requireNonNull(pools.get(share));
     }
 
     /**
@@ -52,6 +54,6 @@ public final class HeapBudget {
     }
 
     private synchronized Meter meter(HeapShare share) {
-        return meters.get(share);
+        return requireNonNull(meters.get(share));
     }
 }

@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
@@ -806,7 +808,7 @@ public final class Evaluator {
                 outcome = execute(operation, mayDefer);
             }
             isStarved = outcome == null;
-            if (isStarved) {
+            if (outcome == null) {
                 return null;
             }
             if (outcome.hasRejected() || outcome.hasDeferred()) {
@@ -862,7 +864,7 @@ public final class Evaluator {
             }
             var outcome = execute(operation, mayDefer);
             isStarved = outcome == null;
-            if (isStarved) {
+            if (outcome == null) {
                 return null;
             }
             if (outcome.hasRejected() || outcome.hasDeferred()) {
@@ -963,7 +965,7 @@ public final class Evaluator {
             return outcome;
         }
 
-        private Outcome attemptWithoutWaiting(Operation operation) {
+        private @Nullable Outcome attemptWithoutWaiting(Operation operation) {
             try {
                 return deferral.withoutWaiting(() -> attempt(operation));
             } catch (RowReader.NotCached cold) {
@@ -981,7 +983,7 @@ public final class Evaluator {
                 if (operation.hasWait() && !keys.ownChanges().isEmpty()) {
                     // The last change is that of the source key. If the pop has deleted the key, the change has the
                     // key's expiry time only as the time of the stale expiry index entry.
-                    var source = Iterables.getLast(keys.ownChanges());
+                    var source = requireNonNull(Iterables.getLast(keys.ownChanges()));
                     outcome.setSourceExpiresAtMillis(
                             Math.max(source.getExpiresAtMillis(), source.getStaleExpiryMillis()));
                 }
@@ -992,7 +994,7 @@ public final class Evaluator {
             } catch (MeteredRows.LimitExceeded exceeded) {
                 return Rejected.outcome(exceeded.reason, exceeded.getMessage());
             } catch (Limits.Exceeded exceeded) {
-                return Rejected.outcome(ErrorReason.REQUEST_TOO_LARGE, exceeded.getMessage());
+                return Rejected.outcome(ErrorReason.REQUEST_TOO_LARGE, String.valueOf(exceeded.getMessage()));
             } catch (WorkMemory.Exhausted busy) {
                 return null;
             } catch (WrongPartition foreignKey) {
@@ -1024,7 +1026,7 @@ public final class Evaluator {
             return Rejected.outcome(ErrorReason.WRONG_PARTITION, WrongPartition.describe(slots));
         }
 
-        private byte[] admit(Outcome outcome) {
+        private byte @Nullable [] admit(Outcome outcome) {
             return admit(outcome.toByteArray(), 0);
         }
 

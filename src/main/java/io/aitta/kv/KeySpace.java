@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Feature;
@@ -112,7 +114,7 @@ public final class KeySpace {
      */
     private @Nullable ByteString cachedKey;
 
-    private Optional<StoredValue> cachedRow;
+    private Optional<StoredValue> cachedRow = Optional.empty();
 
     /**
      * @param mayHoldCollections false only if the partition has no collection and no chunked string. Setting a key then
@@ -193,7 +195,7 @@ public final class KeySpace {
         // and is still in the key's row, or was removed and is in the history.
         return watched.getVersion() == 0
                 && (row(key).map(StoredValue::getVersion).orElse(0L) > watched.getRevision()
-                        || history.mayHaveRemoved(key, watched.getRevision()));
+                        || history().mayHaveRemoved(key, watched.getRevision()));
     }
 
     /**
@@ -212,7 +214,7 @@ public final class KeySpace {
 
     /** Visits the keys of a span in one bucket. The visitor must not write. */
     public void forEachKey(int bucket, KeySpan span, BiConsumer<ByteString, StoredValue> visitor) {
-        rows.visit(RowLayout.valuesStart(bucket, span), RowLayout.valuesEnd(bucket, span), (rowKey, row) -> {
+        rows().visit(RowLayout.valuesStart(bucket, span), RowLayout.valuesEnd(bucket, span), (rowKey, row) -> {
             var value = parseValue(row);
             if (!isExpired(value)) {
                 visitor.accept(RowLayout.keyIn(rowKey), value);
@@ -221,8 +223,17 @@ public final class KeySpace {
         });
     }
 
+    /** The partition's rows. Must not be called on a single-value view ({@link #ofValue}). */
     public MeteredRows rows() {
-        return rows;
+        return requireNonNull(rows, "a single-value view has no rows");
+    }
+
+    private LogClock clock() {
+        return requireNonNull(clock, "only the primary's view has a clock");
+    }
+
+    private RemovalHistory.OfPartition history() {
+        return requireNonNull(history, "only the primary's view has a removal history");
     }
 
     /**
@@ -245,7 +256,7 @@ public final class KeySpace {
 
     private Optional<StoredValue> row(ByteString key) {
         if (!key.equals(cachedKey)) {
-            cachedRow = Optional.ofNullable(rows.get(RowLayout.value(key))).map(this::parseValue);
+            cachedRow = Optional.ofNullable(rows().get(RowLayout.value(key))).map(this::parseValue);
             cachedKey = key;
         }
         return cachedRow;
@@ -257,8 +268,8 @@ public final class KeySpace {
      * checks or deletes many small collections.
      */
     private StoredValue parseValue(byte[] row) {
-        var value = rows.parse(StoredValue.parser(), row);
-        rows.exemptFromReadLimit(value.getPackedRows().size());
+        var value = rows().parse(StoredValue.parser(), row);
+        rows().exemptFromReadLimit(value.getPackedRows().size());
         return value;
     }
 
@@ -294,13 +305,13 @@ public final class KeySpace {
      * {@link #readTime}.
      */
     public void tick() {
-        clock.tick();
-        timestampMillis = clock.millis();
+        clock().tick();
+        timestampMillis = clock().millis();
     }
 
     /** {@link #clockMillis} in microseconds, for a client to see. Only on the primary. */
     public long readTime() {
-        return clock.read();
+        return clock().read();
     }
 
     /**
@@ -396,7 +407,7 @@ public final class KeySpace {
                 && !previous.getValue().isEmpty()
                 && previous.getKey().equals(key)) {
             changes.set(last, previous.toBuilder().clearValue().build());
-            rows.countLogged(-previous.getValue().size());
+            rows().countLogged(-previous.getValue().size());
         }
     }
 
@@ -487,7 +498,7 @@ public final class KeySpace {
     public void deleteRange(KeySpan span) {
         long newestVersion = hasWritten ? version() : revision;
         var change = change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to());
-        add(RangeDeletion.plan(change, slots, rows).setDropsAllFields(mayHoldCollections));
+        add(RangeDeletion.plan(change, slots, rows()).setDropsAllFields(mayHoldCollections));
         change.getDroppedKeysList().forEach(key -> removals.add(Removal.ofKey(key, newestVersion)));
         change.getDroppedBucketsList().forEach(bucket -> removals.add(Removal.ofBucket(bucket, newestVersion)));
         if (span.equals(KeySpan.ALL)) {
@@ -506,7 +517,7 @@ public final class KeySpace {
                         && get(Follower.LEGACY_KEY).isPresent()) {
             return List.of();
         }
-        return new DueEntries(rows, slots, timestampMillis).take(limit);
+        return new DueEntries(rows(), slots, timestampMillis).take(limit);
     }
 
     /**
@@ -553,7 +564,7 @@ public final class KeySpace {
      * @return the number of its subscribers, as far as this node knows them
      */
     public int publish(Publication message) {
-        rows.countLogged(CodedOutputStream.computeMessageSize(Published.MESSAGES_FIELD_NUMBER, message));
+        rows().countLogged(CodedOutputStream.computeMessageSize(Published.MESSAGES_FIELD_NUMBER, message));
         hold(message.getSerializedSize());
         published.add(message);
         return subscribers.applyAsInt(message);
@@ -583,12 +594,12 @@ public final class KeySpace {
      * read no rows need to call this.
      */
     public void checkTime() {
-        rows.checkTime();
+        rows().checkTime();
     }
 
     /** Whether an operation that may stop at any point, such as the removal of expired keys, should stop now. */
     public boolean shouldYield() {
-        return hasYielded || !rows.hasHeadroom() || rows.isExhausted();
+        return hasYielded || !rows().hasHeadroom() || rows().isExhausted();
     }
 
     /** Makes {@link #shouldYield} true for the rest of the current operation. */
@@ -643,8 +654,8 @@ public final class KeySpace {
         }
         var change = builder.build();
         cachedKey = null;
-        rows.countLogged(CodedOutputStream.computeMessageSize(Effects.CHANGES_FIELD_NUMBER, change));
-        RowLayout.write(change, rows);
+        rows().countLogged(CodedOutputStream.computeMessageSize(Effects.CHANGES_FIELD_NUMBER, change));
+        RowLayout.write(change, rows());
         changes.add(change);
     }
 
@@ -687,7 +698,7 @@ public final class KeySpace {
      * afterwards.
      */
     public long beginScript() {
-        return rows.beginScript();
+        return rows().beginScript();
     }
 
     /**
@@ -695,21 +706,21 @@ public final class KeySpace {
      * see {@link TimeLimit}.
      */
     public long earnScriptTime() {
-        return rows.earnScriptTime();
+        return rows().earnScriptTime();
     }
 
     /** The exception that aborts the operation because a script has used up its time. */
     public RuntimeException timeLimitExceeded() {
-        return rows.timeLimitExceeded();
+        return rows().timeLimitExceeded();
     }
 
     public void countScriptTime(long nanos) {
-        rows.countScriptTime(nanos);
+        rows().countScriptTime(nanos);
     }
 
     /** Aborts the operation if a disk is nearly full. */
     public void requireDiskSpace() {
-        rows.requireDiskSpace();
+        rows().requireDiskSpace();
     }
 
     // ---- for the evaluator --------------------------------------------------------------------------------------
@@ -749,7 +760,7 @@ public final class KeySpace {
     void begin(int maxBytes) {
         hasYielded = false;
         publishedAtBegin = published.size();
-        rows.savepoint(maxBytes);
+        rows().savepoint(maxBytes);
         changesAtBegin = changes.size();
     }
 
@@ -757,16 +768,16 @@ public final class KeySpace {
         revision += hasWritten ? 1 : 0;
         hasWritten = false;
         for (var removal : removals) {
-            history.add(removal);
+            history().add(removal);
         }
         if (flushedVersion != 0) {
-            history.raiseFloor(flushedVersion);
+            history().raiseFloor(flushedVersion);
         }
         forgetRemovals();
     }
 
     void rollBack() {
-        rows.rollBack();
+        rows().rollBack();
         changes.subList(changesAtBegin, changes.size()).clear();
         published.subList(publishedAtBegin, published.size()).clear();
         cachedKey = null;

@@ -22,6 +22,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         private static final long serialVersionUID = 1L;
 
         final ErrorReason reason;
+        private final String message;
 
         LimitExceeded(String what, long limit) {
             this(
@@ -33,6 +34,13 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         LimitExceeded(ErrorReason reason, String message) {
             super(message, null, false, false);
             this.reason = reason;
+            this.message = message;
+        }
+
+        /** Never null, unlike the message of other exceptions. */
+        @Override
+        public String getMessage() {
+            return message;
         }
     }
 

@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -85,7 +87,7 @@ record OperationType(
     }
 
     static OperationType of(Operation operation) {
-        return TYPES.get(operation.getKindCase());
+        return requireNonNull(TYPES.get(operation.getKindCase()));
     }
 
     /** Empty if the bytes are not a complete operation. */

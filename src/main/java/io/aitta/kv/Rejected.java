@@ -12,10 +12,12 @@ public final class Rejected extends Exception {
     private static final long serialVersionUID = 1L;
 
     private final ErrorReason reason;
+    private final String message;
 
     public Rejected(ErrorReason reason, String message) {
         super(message, null, false, false);
         this.reason = reason;
+        this.message = message;
     }
 
     /** The rejection of a transaction whose outcome is too large. */
@@ -34,6 +36,12 @@ public final class Rejected extends Exception {
     /** @param message says which limit the request exceeds */
     public static Rejected limit(ErrorReason reason, String message) {
         return new Rejected(reason, message);
+    }
+
+    /** Never null, unlike the message of other exceptions. */
+    @Override
+    public String getMessage() {
+        return message;
     }
 
     public ErrorReason reason() {

@@ -191,8 +191,9 @@ public final class SessionTable {
         }
         var found = new HashMap<ByteString, Session>();
         RowLayout.visitSession(store, bucket, client, (key, row) -> loadRow(key, row, found));
-        if (!found.isEmpty()) {
-            admit(found.get(client));
+        var loaded = found.get(client);
+        if (loaded != null) {
+            admit(loaded);
             unloadedSessions--;
         } else if (absent.size() < limits.sessions) {
             absent.add(copyOf(client));

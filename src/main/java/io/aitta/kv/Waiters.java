@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapPool;
 import io.aitta.kv.redis.Blocking;
@@ -257,8 +259,8 @@ final class Waiters {
         waiter.lane().waiters.remove(waiter.id());
         memory.set(memory.bytes() - waiter.bytes());
         for (var key : new LinkedHashSet<>(waiter.blocking().keys())) {
-            var ofKey = queues.get(key);
-            var queue = ofKey.get(queueIdOf(waiter));
+            var ofKey = requireNonNull(queues.get(key));
+            var queue = requireNonNull(ofKey.get(queueIdOf(waiter)));
             queue.waiters.remove(waiter);
             mayResume |= held.contains(queue);
             if (queue.waiters.isEmpty()) {
@@ -311,7 +313,7 @@ final class Waiters {
         var queue = nextQueue();
         queue.hasBacklog = true;
         queue.urgentWaiters = Math.max(0, queue.urgentWaiters - 1);
-        remove(next());
+        remove(queue.waiters.first());
     }
 
     void foundNothing() {
@@ -374,7 +376,8 @@ final class Waiters {
         }
         var key = command.keys().get(0);
         var queue = queues.getOrDefault(key, Map.of()).get(queueIdOf(command));
-        return held.contains(queue)
+        return queue != null
+                && held.contains(queue)
                 && queue.waiters.first().since() <= since
                 && changes.stream()
                         .anyMatch(change -> change.getKind() == Change.Kind.DELETE

@@ -153,7 +153,7 @@ final class MessagePackLibrary {
             case 0xca -> stack.push(Float.intBitsToFloat((int) unsigned(Float.BYTES)));
             case 0xcb -> stack.push(Double.longBitsToDouble(unsigned(Double.BYTES)));
             case 0xcc, 0xcd, 0xce, 0xcf -> stack.pushUnsigned(unsigned(1 << (type - 0xcc)));
-            case 0xd0, 0xd1, 0xd2, 0xd3 -> stack.push(signed(1 << (type - 0xd0)));
+            case 0xd0, 0xd1, 0xd2, 0xd3 -> stack.push((double) signed(1 << (type - 0xd0)));
             case 0xd9, 0xda, 0xdb -> pushString(unsigned(1 << (type - 0xd9)));
             case 0xdc, 0xdd -> pushTable(true, unsigned(2 << (type - 0xdc)), depth);
             case 0xde, 0xdf -> pushTable(false, unsigned(2 << (type - 0xde)), depth);

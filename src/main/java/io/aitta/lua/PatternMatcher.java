@@ -187,6 +187,7 @@ final class PatternMatcher {
         return open == 0 ? at + 1 : NO_MATCH;
     }
 
+    @SuppressWarnings("OrphanedFormatString") // %f is part of Lua's pattern syntax.
     private int matchFrontier(int at, int item) {
         if (pattern.at(item) != '[') {
             throw new LuaError("missing '[' after '%f' in pattern");

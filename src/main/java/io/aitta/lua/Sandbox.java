@@ -1,5 +1,7 @@
 package io.aitta.lua;
 
+import static java.util.Objects.requireNonNull;
+
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -56,7 +58,7 @@ public final class Sandbox implements AutoCloseable {
         }
         var functions = functions();
         functions.putAll(extensions);
-        pushFunction("compile", functions.get("host.compile"));
+        pushFunction("compile", requireNonNull(functions.get("host.compile")));
         main.push(LuaLibrary.resource("/aitta/lua/sandbox.lua"));
         main.push("=sandbox");
         main.call(2, 1, 0);

@@ -25,7 +25,10 @@ final class SourceLoader {
     private static final int GC_RESTART = 1;
 
     private final long reader;
+
+    @SuppressWarnings("NullAway.Init") // Set by compile(), before Lua calls the reader.
     private NativeString source;
+
     private int position;
 
     SourceLoader(Limits limits, NativeScope scope) {
@@ -69,7 +72,7 @@ final class SourceLoader {
             verifyFunction(bytecode);
             return 0;
         } catch (LuaError unsafe) {
-            return stack.push(unsafe.getMessage());
+            return stack.push(String.valueOf(unsafe.getMessage()));
         }
     }
 

@@ -74,7 +74,7 @@ final class StructLibrary {
                 case 'c' -> stack.push(data.bytes(offset, offset + size));
                 case 'f' -> stack.push(Float.intBitsToFloat((int) data.integer(offset, size, isBigEndian, false)));
                 case 'd' -> stack.push(Double.longBitsToDouble(data.integer(offset, size, isBigEndian, false)));
-                case 'b', 'h', 'i', 'l' -> stack.push(data.integer(offset, size, isBigEndian, true));
+                case 'b', 'h', 'i', 'l' -> stack.push((double) data.integer(offset, size, isBigEndian, true));
                 default -> stack.pushUnsigned(data.integer(offset, size, isBigEndian, false));
             }
         }
@@ -106,7 +106,7 @@ final class StructLibrary {
             }
             total += padding(total) + size;
         }
-        return stack.push(total);
+        return stack.push((double) total);
     }
 
     private int padding(long offset) {

@@ -15,6 +15,8 @@ public sealed interface Command {
     /** The group consists of {@code membership} as soon as this entry is in a replica's log, committed or not. */
     record ChangeMembership(Membership membership) implements Command {}
 
+    /** Use this instance. Creating a {@link Noop} elsewhere could deadlock during class initialization. */
+    @SuppressWarnings("ClassInitializationDeadlock") // Only this field initializes Noop.
     Noop NOOP = new Noop();
 
     /** The approximate size of this command in bytes, on disk and in messages. */

@@ -1,5 +1,7 @@
 package io.aitta.raft;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.SizeLimits;
 import java.util.ArrayList;
@@ -171,8 +173,10 @@ final class PrimaryRole {
 
     OptionalLong lagOf(NodeId node) {
         var peer = peers.get(node);
-        boolean isKnown = peer != null && peer.mode != Progress.Mode.SNAPSHOT && log.covers(peer.match);
-        return isKnown ? OptionalLong.of(log.lastIndex().value() - peer.match.value()) : OptionalLong.empty();
+        if (peer == null || peer.mode == Progress.Mode.SNAPSHOT || !log.covers(peer.match)) {
+            return OptionalLong.empty();
+        }
+        return OptionalLong.of(log.lastIndex().value() - peer.match.value());
     }
 
     private boolean mayAppend(Membership membership, Ready ready) {
@@ -508,15 +512,19 @@ final class PrimaryRole {
             ready.decline(Effect.Reason.NOT_A_MEMBER, target.get() + " is not a voter of the group");
         } else if (raft.unreachable.contains(target.get())) {
             ready.decline(Effect.Reason.NO_QUORUM, target.get() + " cannot be reached");
-        } else if (!isNear(peers.get(target.get()))) {
+        } else if (!isNear(progressOf(target.get()))) {
             // Requests would be blocked until the target caught up.
             ready.decline(Effect.Reason.NOT_CAUGHT_UP, target.get() + " has not caught up");
         } else {
             transferTarget = target;
             transferDeadline = now + config.transferNanos();
-            replicateTo(peers.get(target.get()), List.of(), ready.early(), ready, now);
+            replicateTo(progressOf(target.get()), List.of(), ready.early(), ready, now);
             tryTransfer(ready, now);
         }
+    }
+
+    private Progress progressOf(NodeId member) {
+        return requireNonNull(peers.get(member), "the node is not another member of the group");
     }
 
     private Optional<NodeId> bestSuccessor() {
@@ -531,7 +539,7 @@ final class PrimaryRole {
             // TransferNow ends the term, so the target must be known to have its data. In a group of two, a target
             // without data could neither take over nor vote in the next term.
             if (matchOf(target).equals(log.lastIndex())
-                    && !peers.get(target).mayHaveLostData
+                    && !progressOf(target).mayHaveLostData
                     && raft.state.membership().isVoter(target)) {
                 transferSent = true;
                 transferDeadline = now + config.transferNanos();

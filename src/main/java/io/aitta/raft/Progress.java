@@ -1,5 +1,7 @@
 package io.aitta.raft;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
 import java.util.ArrayDeque;
@@ -258,7 +260,7 @@ final class Progress {
     /** The index after which the peer needs entries; empty if the peer has not told this primary yet. */
     Optional<LogIndex> neededAfter() {
         if (mode == Mode.SNAPSHOT) {
-            return Optional.of(offer.atLeast());
+            return Optional.of(requireNonNull(offer).atLeast());
         }
         return lastAckedSend == PrimaryRole.NO_ACK ? Optional.empty() : Optional.of(resumeAt.plus(-1));
     }

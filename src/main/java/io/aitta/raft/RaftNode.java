@@ -1,5 +1,7 @@
 package io.aitta.raft;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -131,7 +133,7 @@ public final class RaftNode {
             receive(receive.from(), receive.message(), ready, nowNanos);
         } else if (input instanceof Input.Propose propose) {
             if (requirePrimary(ready)) {
-                primary.propose(propose.batch(), ready, nowNanos);
+                primary().propose(propose.batch(), ready, nowNanos);
             }
         } else if (input instanceof Input.WakeUp timer) {
             wakeUp(Math.min(timer.dueNanos(), nowNanos), ready, nowNanos);
@@ -145,11 +147,11 @@ public final class RaftNode {
             }
         } else if (input instanceof Input.TransferPrimary transfer) {
             if (requirePrimary(ready)) {
-                primary.transfer(transfer.target(), ready, nowNanos);
+                primary().transfer(transfer.target(), ready, nowNanos);
             }
         } else if (input instanceof Input.ChangeMembership change) {
             if (requirePrimary(ready)) {
-                primary.change(change.change(), ready, nowNanos);
+                primary().change(change.change(), ready, nowNanos);
             }
         } else if (input instanceof Input.LogRead read) {
             if (primary != null) {
@@ -204,7 +206,7 @@ public final class RaftNode {
     /** Why an {@link Input.Propose} would be declined now; empty if it would be accepted. Changes nothing. */
     public Optional<Effect.Declined> checkProposal() {
         var ready = new Ready();
-        return requirePrimary(ready) && primary.mayPropose(ready)
+        return requirePrimary(ready) && primary().mayPropose(ready)
                 ? Optional.empty()
                 : Optional.of((Effect.Declined) ready.effects().get(0));
     }
@@ -248,15 +250,14 @@ public final class RaftNode {
     }
 
     public Status status(long nowNanos) {
-        boolean isPrimary = primary != null;
         return new Status(
                 state.voteLost().isPresent() ? Status.Role.DISK_RESTORED : role,
                 state.term(),
                 knownPrimary,
                 isServing(),
-                isPrimary ? primary.leaseUntil() : Long.MIN_VALUE,
+                primary != null ? primary.leaseUntil() : Long.MIN_VALUE,
                 reachableVoters(state.membership()) >= rules.quorum(state.membership()),
-                isPrimary && primary.isTransferring(),
+                primary != null && primary.isTransferring(),
                 commit,
                 state.log().lastIndex(),
                 state.log().lastTerm(),
@@ -302,7 +303,7 @@ public final class RaftNode {
             entries.onAppend(from, append, ready, now);
         } else if (message instanceof PeerMessage.AppendReply reply) {
             if (!enterIfNewer(reply.term(), ready, now) && isOfMyTerm(reply)) {
-                primary.onReply(from, reply, ready, now);
+                primary().onReply(from, reply, ready, now);
             }
         } else if (message instanceof PeerMessage.PreVote preVote) {
             election.onPreVote(from, preVote, ready, now);
@@ -463,7 +464,7 @@ public final class RaftNode {
     }
 
     boolean holdsLease(long now) {
-        return isServing() && now < primary.leaseUntil();
+        return isServing() && now < primary().leaseUntil();
     }
 
     boolean isKnownPrimary(NodeId node) {
@@ -491,6 +492,10 @@ public final class RaftNode {
             ready.decline(Effect.Reason.NOT_PRIMARY, self + " is not the primary in term " + state.term());
         }
         return primary != null;
+    }
+
+    private PrimaryRole primary() {
+        return requireNonNull(primary, "this replica is not the primary");
     }
 
     private void wakeUp(long due, Ready ready, long now) {

@@ -1,5 +1,7 @@
 package io.aitta.common.round;
 
+import static java.util.Objects.requireNonNull;
+
 import com.typesafe.config.Config;
 import java.util.Queue;
 import java.util.Set;
@@ -165,7 +167,9 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     }
 
     private final class Worker implements Runnable {
+        @SuppressWarnings("NullAway.Init") // Set by run(), before the monitor can see this worker.
         private volatile Round round;
+
         private volatile long taskBeganNanos;
         private volatile boolean isDetached;
 
@@ -192,7 +196,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
             }
             try {
                 do {
-                    poller.poll(hasNoTasks);
+                    requireNonNull(poller).poll(hasNoTasks);
                 } while (tasks.isEmpty() && needsPolling());
             } finally {
                 nextRound();

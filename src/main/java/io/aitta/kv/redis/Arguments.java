@@ -94,10 +94,16 @@ public class Arguments {
     /**
      * Returns whether an optional last argument, such as WITHSCORES, is given at a position. Any other argument at or
      * after that position is a syntax error.
+     *
+     * @param option null if the command has no such option
      */
     public boolean endsWithOption(int position, @Nullable String option) {
         requireAtMost(position + 1);
-        return position < size() && choice(position, option) == 0;
+        boolean isGiven = position < size();
+        if (isGiven && !word(position).equals(option)) {
+            throw RedisException.syntax();
+        }
+        return isGiven;
     }
 
     /** @param arity as in Redis: the number of arguments, including the command's name. -N means at least N */

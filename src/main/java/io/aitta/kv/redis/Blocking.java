@@ -32,7 +32,7 @@ public record Blocking(long timeoutMillis, List<ByteString> keys, ValueType type
         return call -> {
             var seconds = call.bytes(Math.floorMod(timeoutPosition, call.size()));
             double millis = Math.ceil(1000 * Numbers.score(seconds, "ERR timeout is not a float or out of range"));
-            if (millis < 0 || millis > Long.MAX_VALUE / 2) {
+            if (millis < 0 || millis > Long.MAX_VALUE / 2.0) {
                 throw new RedisException(millis < 0 ? "ERR timeout is negative" : "ERR timeout is out of range");
             }
             return Optional.of(new Blocking(

@@ -130,7 +130,7 @@ public final class DataCommand {
      * {@link #check}.
      */
     public Optional<Blocking> blocking(Arguments call) {
-        return mayBlock() ? blocking.apply(call) : Optional.empty();
+        return blocking != null ? blocking.apply(call) : Optional.empty();
     }
 
     /** The positions of the keys among the arguments of a call. */

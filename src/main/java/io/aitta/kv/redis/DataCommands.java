@@ -98,16 +98,21 @@ public final class DataCommands {
         return command.getArgumentsCount() == 0 ? null : COMMANDS.get(command.getArguments(0));
     }
 
+    /** Like {@link #find(RedisCommand)}, for a command that must exist. */
+    public static DataCommand definitionOf(RedisCommand command) {
+        return Objects.requireNonNull(find(command), "the command does not exist");
+    }
+
     /** The keys among a command's arguments. The command must exist. */
     public static List<ByteString> keysOf(RedisCommand command) {
-        return Lists.transform(find(command).keyPositions(command), command::getArguments);
+        return Lists.transform(definitionOf(command).keyPositions(command), command::getArguments);
     }
 
     /**
      * What a command waits for; empty if it does not block. The command must exist, and its arguments must be valid.
      */
     public static Optional<Blocking> blocking(RedisCommand command) {
-        var definition = find(command);
+        var definition = definitionOf(command);
         return definition.blocking(new Arguments(definition.name(), command.getArgumentsList()));
     }
 
@@ -125,7 +130,7 @@ public final class DataCommands {
     public static boolean adds(RedisRequest request) {
         return isComplete(request)
                 && request.getCommandsList().stream()
-                        .anyMatch(command -> find(command).access() == GROW);
+                        .anyMatch(command -> definitionOf(command).access() == GROW);
     }
 
     /**
@@ -178,7 +183,7 @@ public final class DataCommands {
 
     private static boolean mayReadTime(RedisRequest request) {
         for (var command : request.getCommandsList()) {
-            if (READING_TIME.contains(find(command).name())) {
+            if (READING_TIME.contains(definitionOf(command).name())) {
                 return true;
             }
         }
@@ -198,7 +203,7 @@ public final class DataCommands {
 
     private static RedisReply run(
             RedisCommand command, TableSettings table, KeySpace keys, boolean isNested, @Nullable ReplyPacker packer) {
-        var definition = find(command);
+        var definition = definitionOf(command);
         keys.lookups().setCounting(definition.isRead());
         try {
             return definition

@@ -310,7 +310,7 @@ public final class KeyCommands {
             if (Chunks.isChunked(current.get())) {
                 return Replies.integer(key.size() + Chunks.length(current.get()));
             }
-            long ownBytes = key.size() + current.get().getValue().size();
+            long ownBytes = (long) key.size() + current.get().getValue().size();
             long rows = current.get().getFields();
             return Replies.integer(ownBytes
                     + (rows == 0

@@ -67,7 +67,7 @@ public record Keys(int first, int last, int step, @Nullable Function<Arguments, 
         for (int i = first; i > 0 && i <= end; i += step) {
             positions.add(i);
         }
-        if (isMovable()) {
+        if (finder != null) {
             positions.addAll(finder.apply(call));
         }
         return positions;

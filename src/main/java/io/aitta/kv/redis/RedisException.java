@@ -12,6 +12,7 @@ public final class RedisException extends RuntimeException {
     private static final String CODE = "ERR ";
 
     private final ErrorReason reason;
+    private final String message;
 
     /** @param text the error text of Redis, which starts with a code, such as ERR */
     public RedisException(String text) {
@@ -26,6 +27,7 @@ public final class RedisException extends RuntimeException {
     public RedisException(ErrorReason reason, String text, @Nullable Throwable cause) {
         super(text, cause, false, false);
         this.reason = reason;
+        this.message = text;
     }
 
     public static RedisException syntax() {
@@ -70,6 +72,12 @@ public final class RedisException extends RuntimeException {
                                 "the reply exceeds maximum allowed size (%,d bytes); read it in pieces: with SCAN, HSCAN, SSCAN or ZSCAN,"
                                         + " by smaller ranges, a lower COUNT, or with fewer keys",
                                 limit));
+    }
+
+    /** Never null, unlike the message of other exceptions. */
+    @Override
+    public String getMessage() {
+        return message;
     }
 
     /** Whether this is a {@link #limit}. */

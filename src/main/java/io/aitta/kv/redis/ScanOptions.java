@@ -28,16 +28,15 @@ public record ScanOptions(Optional<Glob> pattern, long count, Optional<String> t
             if (!request.hasAfter(i)) {
                 throw RedisException.syntax();
             }
-            i++;
             if (option.equals("MATCH")) {
-                pattern = Optional.of(new Glob(request.bytes(i).toByteArray())).filter(glob -> !glob.isAll());
+                pattern = Optional.of(new Glob(request.bytes(++i).toByteArray())).filter(glob -> !glob.isAll());
             } else if (option.equals("COUNT")) {
-                count = request.integer(i);
+                count = request.integer(++i);
                 if (count < 1) {
                     throw RedisException.syntax();
                 }
             } else if (option.equals("TYPE") && !ofElements) {
-                type = Optional.of(request.word(i));
+                type = Optional.of(request.word(++i));
             } else {
                 throw RedisException.syntax();
             }

@@ -1,5 +1,7 @@
 package io.aitta.kv.rows;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
@@ -57,7 +59,7 @@ public final class OrderedIndex {
         for (byte[] key : List.copyOf(rows.rows().keySet())) {
             if (RowLayout.typeOf(key) == RowLayout.VALUE) {
                 // The row may be RowBatch.TOMBSTONE.
-                rows.put(row(RowLayout.keyIn(key)), rows.rows().get(key));
+                rows.put(row(RowLayout.keyIn(key)), requireNonNull(rows.rows().get(key)));
             }
         }
     }

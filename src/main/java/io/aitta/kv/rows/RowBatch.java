@@ -1,5 +1,7 @@
 package io.aitta.kv.rows;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Lists;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -68,7 +70,7 @@ public final class RowBatch implements RowLayout.Writer {
         byte[] end = to;
         for (byte[] merged :
                 List.copyOf(deletedRanges.subMap(start, true, to, true).keySet())) {
-            end = later(end, deletedRanges.get(merged));
+            end = later(end, requireNonNull(deletedRanges.get(merged)));
             set(deletedRanges, merged, null);
         }
         set(deletedRanges, start, end);
@@ -87,7 +89,7 @@ public final class RowBatch implements RowLayout.Writer {
     }
 
     public void rollBack() {
-        var steps = undo;
+        var steps = requireNonNull(undo, "there is no savepoint");
         undo = null;
         for (int i = steps.size() - 1; i >= 0; i--) {
             set(steps.get(i).map(), steps.get(i).key(), steps.get(i).previous());

@@ -1,5 +1,7 @@
 package io.aitta.kv.rows;
 
+import static java.util.Objects.requireNonNull;
+
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.Map;
@@ -59,7 +61,7 @@ public final class RowMerge {
     }
 
     private boolean visitNext() {
-        var row = next;
+        var row = requireNonNull(next);
         next = written.hasNext() ? written.next() : null;
         return row.getValue() == RowBatch.TOMBSTONE || visitor.test(row.getKey(), row.getValue());
     }

@@ -2,6 +2,7 @@ package io.aitta.kv.stream;
 
 import static com.google.common.base.Preconditions.checkArgument;
 import static io.aitta.kv.stream.StreamValue.parse;
+import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.types.Element;
@@ -60,13 +61,12 @@ public final class StreamElements {
         if (name.byteAt(0) != 's') {
             return idempotency(name, row);
         }
-        var group = groupNames.get(Elements.numberAt(name, 1, Long.BYTES));
         return switch (name.byteAt(KIND)) {
             case 'c' ->
                 Optional.of(parse(StreamConsumer.parser(), row))
                         .map(consumer -> Element.of(
                                 "consumer",
-                                group,
+                                groupOf(name),
                                 name.substring(KIND + 1),
                                 consumer.getSeenMillis(),
                                 consumer.getActiveMillis()));
@@ -74,16 +74,25 @@ public final class StreamElements {
                 Optional.of(parse(StreamDelivery.parser(), row))
                         .map(sent -> sent.getRelease() != 0
                                 ? Element.of(
-                                        "released", group, StreamId.decode(name), sent.getCount(), sent.getRelease())
+                                        "released",
+                                        groupOf(name),
+                                        StreamId.decode(name),
+                                        sent.getCount(),
+                                        sent.getRelease())
                                 : Element.of(
                                         "pending",
-                                        group,
+                                        groupOf(name),
                                         StreamId.decode(name),
                                         sent.getConsumer(),
                                         sent.getMillis(),
                                         sent.getCount()));
             default -> Optional.empty();
         };
+    }
+
+    /** The name of the group that a row belongs to. The group's own row sorts earlier, so it has been decoded. */
+    private ByteString groupOf(ByteString rowName) {
+        return requireNonNull(groupNames.get(Elements.numberAt(rowName, 1, Long.BYTES)), "the row has no group");
     }
 
     private static Optional<Element> idempotency(ByteString name, ByteString row) {

@@ -245,7 +245,7 @@ public final class StreamValue {
      * visited entries.
      */
     private static final class Cut {
-        StreamId id;
+        StreamId id = StreamId.ZERO;
         long count;
         long passed;
         long bytes;

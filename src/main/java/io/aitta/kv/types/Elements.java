@@ -1,5 +1,7 @@
 package io.aitta.kv.types;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.MeteredRows;
@@ -125,7 +127,7 @@ public final class Elements {
         try {
             return PackedRows.of(header);
         } catch (IllegalArgumentException malformed) {
-            throw rows.corrupt(malformed.getMessage());
+            throw rows.corrupt(String.valueOf(malformed.getMessage()));
         }
     }
 
@@ -452,7 +454,7 @@ public final class Elements {
         if (packed != null) {
             change.setPackedRows(packed.encode());
         } else if (unpacked != null) {
-            addUnpackedFields(change);
+            addUnpackedFields(unpacked, change);
         }
         keys.putCollection(
                 change.setFieldCount(size).setValue(generation.concat(metadata)).setExpiresAtMillis(expiresAtMillis));
@@ -475,16 +477,17 @@ public final class Elements {
     private void unpack() {
         // After a clear, all rows are among the buffered writes.
         if (!isCleared) {
-            unpacked = new RowBatch();
-            unpacked.deleteRange(prefix, afterPrefix(prefix));
-            packed.forEach((name, value) -> unpacked.put(RowLayout.field(key, name), rowWith(value)));
-            rows = writes.over(unpacked.over(keys.rows()));
+            var batch = new RowBatch();
+            batch.deleteRange(prefix, afterPrefix(prefix));
+            requireNonNull(packed).forEach((name, value) -> batch.put(RowLayout.field(key, name), rowWith(value)));
+            unpacked = batch;
+            rows = writes.over(batch.over(keys.rows()));
         }
         packed = null;
     }
 
     /** Adds the unpacked rows that the command has neither overwritten nor deleted. */
-    private void addUnpackedFields(Change.Builder change) {
+    private void addUnpackedFields(RowBatch unpacked, Change.Builder change) {
         unpacked.rows().forEach((rowKey, row) -> {
             if (!writes.rows().containsKey(rowKey) && rows.get(rowKey) != null) {
                 change.addUnpackedFields(

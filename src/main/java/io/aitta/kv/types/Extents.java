@@ -1,5 +1,7 @@
 package io.aitta.kv.types;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Comparators;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
@@ -61,7 +63,7 @@ final class Extents {
     /** As {@link Elements#visit}. */
     void visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
         for (var extent : reverse ? Lists.reverse(extents) : extents) {
-            var start = Comparators.max(from, extent.low(), Elements.ORDER);
+            var start = requireNonNull(Comparators.max(from, extent.low(), Elements.ORDER));
             if (rows.visit(start, Comparators.min(to, extent.end(), Elements.ORDER), reverse, visitor)) {
                 return;
             }

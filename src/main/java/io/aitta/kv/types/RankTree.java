@@ -294,9 +294,9 @@ final class RankTree {
             root = level.get(0);
             // Collapse roots that have one child. A large leaf keeps its parent, because the parent's row stores the
             // leaf's splitDelay.
-            while (!root.isLeaf() && children(root).size() == 1 && !isLargeLeaf(root.children.get(0))) {
+            while (!root.isLeaf() && children(root).size() == 1 && !isLargeLeaf(children(root).get(0))) {
                 delete(root);
-                root = root.children.get(0);
+                root = children(root).get(0);
             }
             write(root);
         }
@@ -321,12 +321,13 @@ final class RankTree {
                     ? new LeafSplit(node).run(place)
                     : List.of(node);
         }
-        var children = new ArrayList<Node>(node.children.size() + 1);
-        for (int i = 0; i < node.children.size(); i++) {
-            if (node.children.get(i).isChanged) {
+        var oldChildren = children(node);
+        var children = new ArrayList<Node>(oldChildren.size() + 1);
+        for (int i = 0; i < oldChildren.size(); i++) {
+            if (oldChildren.get(i).isChanged) {
                 children.addAll(reshape(child(place, i)));
             } else {
-                children.add(node.children.get(i));
+                children.add(oldChildren.get(i));
             }
         }
         if (children.size() > shape.fanOut()) {
@@ -364,7 +365,7 @@ final class RankTree {
         /** The number of names that were visited since the last cut. {@link #previous} is the last visited name. */
         private long walked;
 
-        private ByteString previous;
+        private ByteString previous = ByteString.EMPTY;
 
         LeafSplit(Node leaf) {
             rest = leaf;
@@ -456,8 +457,8 @@ final class RankTree {
 
     private void write(Node node) {
         if (node.isChanged && !node.isLeaf()) {
-            node.children.forEach(this::write);
-            var row = encode(node.children);
+            children(node).forEach(this::write);
+            var row = encode(children(node));
             if (node.stored == null) {
                 rows.insert(name(node), row);
                 nodes++;

@@ -105,6 +105,7 @@ public final class SetValue {
     }
 
     private static ByteString encode(long number) {
-        return Elements.bigEndian(Math.toIntExact(number), Integer.BYTES);
+        int checked = Math.toIntExact(number);
+        return Elements.bigEndian(checked, Integer.BYTES);
     }
 }

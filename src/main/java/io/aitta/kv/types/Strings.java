@@ -34,9 +34,10 @@ public final class Strings {
 
     /** See {@link Chunks#whole}. */
     public static StoredValue whole(KeySpace keys, ByteString key, StoredValue row) {
-        if (Chunks.isChunked(row)) {
-            keys.hold(Chunks.length(row));
+        if (!Chunks.isChunked(row)) {
+            return row;
         }
+        keys.hold(Chunks.length(row));
         return Chunks.whole(keys.rows(), key, row);
     }
 

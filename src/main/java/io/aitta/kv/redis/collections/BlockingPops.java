@@ -36,7 +36,7 @@ public final class BlockingPops {
      * @return empty if the command is not one of these pops, or its reply shows that it took nothing
      */
     public static Optional<RedisCommand> undo(RedisCommand pop, RedisReply reply) {
-        var call = new Arguments(DataCommands.find(pop).name(), pop.getArgumentsList());
+        var call = new Arguments(DataCommands.definitionOf(pop).name(), pop.getArgumentsList());
         String name = call.text(0);
         if (!includes(name) || reply.getElementsCount() == 0) {
             return Optional.empty();

@@ -2,6 +2,7 @@ package io.aitta.kv.redis.collections;
 
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
+import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
@@ -222,11 +223,12 @@ final class GeoSearch implements Action {
     private List<Match> find(SortedSetValue set) {
         var center = point != null
                 ? point
-                : GeoPoint.ofScore(set.score(member)
+                : GeoPoint.ofScore(set.score(requireNonNull(member))
                         .orElseThrow(() -> new RedisException("ERR could not decode requested zset member")));
         var matches = new ArrayList<Match>();
         for (var cell : cells(center)) {
-            set.visit(SortedSetValue.byScore(cell.firstScore(), false, cell.endScore(), true), entry -> {
+            var scores = SortedSetValue.byScore((double) cell.firstScore(), false, (double) cell.endScore(), true);
+            set.visit(scores, entry -> {
                 var at = GeoPoint.ofScore(entry.score());
                 if (isInShape(center, at)) {
                     call.hold(entry.member());
@@ -265,11 +267,15 @@ final class GeoSearch implements Action {
 
     /** Half the width of the box, or the radius of the circle, in meters. */
     private double halfWidth() {
-        return sizes[0] * unitMeters / sizes.length;
+        return sizes()[0] * unitMeters / sizes().length;
     }
 
     private double halfHeight() {
-        return sizes[sizes.length - 1] * unitMeters / sizes.length;
+        return sizes()[sizes().length - 1] * unitMeters / sizes().length;
+    }
+
+    private double[] sizes() {
+        return requireNonNull(sizes, "a polygon has no sizes");
     }
 
     private void keepBest(List<Match> matches) {

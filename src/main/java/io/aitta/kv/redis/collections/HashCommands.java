@@ -115,7 +115,7 @@ public final class HashCommands {
     private static BiPredicate<ByteString, ByteString> page(
             int size, RedisReply.Builder reply, BiPredicate<ByteString, ByteString> visitor) {
         return new BiPredicate<>() {
-            private ByteString lastName;
+            private ByteString lastName = ByteString.EMPTY;
             private int count;
             private long bytes;
 

@@ -168,9 +168,9 @@ public final class SortCommand implements Action {
             var weight = by.equals("#")
                     ? element
                     : lookUp(keys, by, element).map(call::hold).orElse(null);
-            boolean isNumber = !isAlphabetic && weight != null && !weight.isEmpty();
-            double score =
-                    isNumber ? Numbers.score(weight, "ERR One or more scores can't be converted into double") : 0;
+            double score = isAlphabetic || weight == null || weight.isEmpty()
+                    ? 0
+                    : Numbers.score(weight, "ERR One or more scores can't be converted into double");
             items.add(new Item(element, weight, score));
         }
         Comparator<Item> order = isAlphabetic

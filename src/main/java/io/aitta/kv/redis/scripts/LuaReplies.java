@@ -66,7 +66,7 @@ final class LuaReplies {
         var elements = reply.getElementsList();
         return switch (reply.getKind()) {
             case NIL, NIL_ARRAY -> isResp3 ? stack.pushNil() : stack.push(false);
-            case INTEGER -> stack.push(reply.getInteger());
+            case INTEGER -> stack.push((double) reply.getInteger());
             case STATUS, ERROR -> {
                 stack.push(reply.getText().toByteArray());
                 yield stack.wrap(reply.getKind() == Kind.STATUS ? "ok" : "err");

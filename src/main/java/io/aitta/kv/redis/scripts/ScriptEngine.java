@@ -50,6 +50,8 @@ final class ScriptEngine {
 
     private @Nullable ScriptCall call;
     private @Nullable KeySpace keys;
+
+    @SuppressWarnings("NullAway.Init") // Set by run(), before a script starts.
     private LuaReplies replies;
 
     /**
@@ -119,6 +121,14 @@ final class ScriptEngine {
         }
     }
 
+    private ScriptCall call() {
+        return Objects.requireNonNull(call, "no script is running");
+    }
+
+    private KeySpace keys() {
+        return Objects.requireNonNull(keys, "no script is running");
+    }
+
     private void release() {
         call = null;
         keys = null;
@@ -140,14 +150,14 @@ final class ScriptEngine {
     }
 
     private RedisReply evaluate(LuaStack stack) {
-        var script = call.script();
+        var script = call().script();
         var error = load(script, stack);
         if (error.isPresent()) {
             return LuaReplies.error(error.get());
         }
-        replies.push(stack, Replies.bulks(call.declaredKeys()));
+        replies.push(stack, Replies.bulks(call().declaredKeys()));
         sandbox.setGlobal("KEYS");
-        replies.push(stack, Replies.bulks(call.arguments()));
+        replies.push(stack, Replies.bulks(call().arguments()));
         sandbox.setGlobal("ARGV");
         if (sandbox.call()) {
             return replies.pop(stack);
@@ -169,7 +179,7 @@ final class ScriptEngine {
         }
         RedisReply reply;
         try {
-            reply = call.execute(commandOn(stack), keys, stack::checkLimits);
+            reply = call().execute(commandOn(stack), keys(), stack::checkLimits);
         } catch (RowReader.NotCached cold) {
             miss = cold;
             stack.resize(0);
@@ -177,7 +187,7 @@ final class ScriptEngine {
         } catch (RedisException rejected) {
             reply = DataCommands.replyUnlessLimit(rejected);
         }
-        sandbox.extendTime(keys.earnScriptTime());
+        sandbox.extendTime(keys().earnScriptTime());
         stack.resize(0);
         replies.push(stack, reply);
         return raisesErrors && reply.getKind() == RedisReply.Kind.ERROR ? LuaFunction.RAISE : 1;
@@ -199,11 +209,11 @@ final class ScriptEngine {
                             throw new RedisException("ERR Lua redis lib command arguments must be strings or integers");
                     };
             bytes += argument.size();
-            if (bytes > call.maxBytes()) {
-                throw new Limits.Exceeded("the limit of " + call.maxBytes() + " bytes for a command");
+            if (bytes > call().maxBytes()) {
+                throw new Limits.Exceeded("the limit of " + call().maxBytes() + " bytes for a command");
             }
             if (argument.size() > SizeLimits.FIELDS_READ) {
-                keys.hold(argument.size());
+                keys().hold(argument.size());
             }
             command.addArguments(
                     i > 1
@@ -219,7 +229,7 @@ final class ScriptEngine {
                 DataCommands.find(RedisCommand.newBuilder().addArguments(name).build());
         return command == null
                 ? raise(stack, "Invalid command passed to redis.acl_check_cmd()")
-                : stack.push(call.isPermitted(command));
+                : stack.push(call().isPermitted(command));
     }
 
     private int setProtocol(LuaStack stack) {
@@ -249,7 +259,7 @@ final class ScriptEngine {
                 : stack.push(Scripts.sha(UnsafeByteOperations.unsafeWrap(stack.bytes(1))));
     }
 
-    private static int raise(LuaStack stack, String message) {
+    private static int raise(LuaStack stack, @Nullable String message) {
         stack.push("ERR " + message);
         stack.wrap("err");
         return LuaFunction.RAISE;

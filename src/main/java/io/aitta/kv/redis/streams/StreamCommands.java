@@ -4,6 +4,7 @@ import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 import static io.aitta.kv.redis.streams.Streams.require;
+import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
@@ -78,7 +79,7 @@ public final class StreamCommands {
                 return Replies.NIL;
             }
             var name = options.idempotentName(fields);
-            var original = name.flatMap(known -> original(stream, options.producer, known, given, keys));
+            var original = name.flatMap(known -> original(stream, options.producer(), known, given, keys));
             if (original.isPresent()) {
                 stream.idempotentIds().countDuplicate();
                 stream.save(KeySpace.SILENT);
@@ -86,7 +87,7 @@ public final class StreamCommands {
             }
             var id = nextId(stream.lastId(), given, hasSequence, keys.clockMillis());
             stream.add(id, fields);
-            name.ifPresent(known -> stream.idempotentIds().add(options.producer, known, id, keys.clockMillis()));
+            name.ifPresent(known -> stream.idempotentIds().add(options.producer(), known, id, keys.clockMillis()));
             stream.save("xadd");
             options.trim(call, keys);
             return Streams.reply(id);
@@ -144,8 +145,7 @@ public final class StreamCommands {
         boolean trims;
 
         /** The producer id of IDMP or IDMPAUTO; null if XADD has neither option. */
-        @Nullable
-        ByteString producer;
+        private @Nullable ByteString producer;
 
         /** The idempotent id of IDMP; null without that option. IDMPAUTO derives the id from the entry's fields. */
         private @Nullable ByteString name;
@@ -195,6 +195,11 @@ public final class StreamCommands {
                 require(call.hasAfter(end), "syntax error");
                 name = IdempotentAdd.id(call, ++end, "idempotent");
             }
+        }
+
+        /** Only for a call that has an {@link #idempotentName}. */
+        ByteString producer() {
+            return requireNonNull(producer);
         }
 
         Optional<ByteString> idempotentName(List<ByteString> fields) {

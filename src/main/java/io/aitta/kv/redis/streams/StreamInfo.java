@@ -28,28 +28,31 @@ final class StreamInfo {
     }
 
     static Action prepare(Invocation call) {
-        switch (call.word(1)) {
-            case "STREAM":
+        return switch (call.word(1)) {
+            case "STREAM" -> {
                 if (withSize(call, -3).size() == 3) {
-                    return keys -> new StreamInfo(call, keys).summary();
+                    yield keys -> new StreamInfo(call, keys).summary();
                 }
                 boolean hasCount = call.size() == 6 && call.word(4).equals("COUNT");
                 Streams.require(call.word(3).equals("FULL") && (call.size() == 4 || hasCount), "syntax error");
                 long count = hasCount && call.integer(5) >= 0 ? call.integer(5) : 10;
-                return keys -> new StreamInfo(call, keys).full(count);
-            case "GROUPS":
+                yield keys -> new StreamInfo(call, keys).full(count);
+            }
+            case "GROUPS" -> {
                 withSize(call, 3);
-                return keys -> new StreamInfo(call, keys).groups();
-            case "CONSUMERS":
+                yield keys -> new StreamInfo(call, keys).groups();
+            }
+            case "CONSUMERS" -> {
                 withSize(call, 4);
-                return keys -> new StreamInfo(call, keys).consumers(call, keys.clockMillis());
-            case "HELP":
+                yield keys -> new StreamInfo(call, keys).consumers(call, keys.clockMillis());
+            }
+            case "HELP" -> {
                 withSize(call, 2);
-                return keys -> Streams.help(
+                yield keys -> Streams.help(
                         "XINFO", "CONSUMERS <key> <group>", "GROUPS <key>", "STREAM <key> [FULL [COUNT <count>]]");
-            default:
-                throw call.unknownSubcommand();
-        }
+            }
+            default -> throw call.unknownSubcommand();
+        };
     }
 
     /**

@@ -1,6 +1,7 @@
 package io.aitta.kv.redis.strings;
 
 import static io.aitta.kv.redis.streams.Streams.require;
+import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
@@ -98,8 +99,8 @@ final class BoundedIncrement implements Action {
         if (!isDecimal) {
             return number(name, name).or(() -> Optional.of(integerLimit));
         }
-        boolean isOpen =
-                isInfinite(name) && call.text(options.get(name) + 1).startsWith("-") == integerLimit.signum() < 0;
+        boolean isOpen = isInfinite(name)
+                && call.text(requireNonNull(options.get(name)) + 1).startsWith("-") == integerLimit.signum() < 0;
         return isOpen ? Optional.empty() : number(name, name);
     }
 

@@ -194,7 +194,7 @@ public final class StringCommands {
         @Override
         public RedisReply run(KeySpace keys) throws Rejected {
             var previous = returnsPrevious ? Replies.bulkOrNil(Strings.get(keys, key)) : Replies.NIL;
-            if (condition != null && !holds(keys)) {
+            if (condition != null && !holds(condition, keys)) {
                 return previous;
             }
             if (keepsExpiry) {
@@ -207,7 +207,7 @@ public final class StringCommands {
             return returnsPrevious ? previous : Replies.OK;
         }
 
-        private boolean holds(KeySpace keys) throws Rejected {
+        private boolean holds(String condition, KeySpace keys) throws Rejected {
             return expected != null
                     ? compare(keys, key, condition, expected)
                     : keys.get(key).isPresent() == condition.equals("XX");

@@ -1,5 +1,7 @@
 package io.aitta.config;
 
+import static java.util.Objects.requireNonNull;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -32,7 +34,12 @@ public final class DurableFile {
     /** Durably renames a file or directory within its parent. Its content must already be synced. */
     public static void rename(Path from, Path to) throws IOException {
         Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
-        syncDirectory(to.toAbsolutePath().getParent());
+        syncParent(to);
+    }
+
+    /** Fsyncs the directory that contains a file or directory, so that its name is durable. */
+    public static void syncParent(Path path) throws IOException {
+        syncDirectory(requireNonNull(path.toAbsolutePath().getParent()));
     }
 
     /** Fsyncs a directory, so that the names of its new files are durable. */

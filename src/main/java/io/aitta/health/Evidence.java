@@ -89,7 +89,8 @@ final class Evidence {
      * Whether another node is {@linkplain #isLinked linked}, and has joined the cluster so that its replicas can run.
      */
     boolean isRunning(NodeId node) {
-        return isLinked(node) && peers.get(node).heartbeat().hasJoined();
+        var peer = peers.get(node);
+        return peer != null && isLinked(node) && peer.heartbeat().hasJoined();
     }
 
     NodeState stateOf(NodeId node) {
@@ -100,9 +101,11 @@ final class Evidence {
         if (member.state() != NodeState.UP || node.equals(self)) {
             return member.state();
         }
-        boolean responds = isSender(member)
+        var peer = peers.get(node);
+        boolean responds = peer != null
+                && isSender(member)
                 && isRunning(node)
-                && !peers.get(node).heartbeat().excludesYou();
+                && !peer.heartbeat().excludesYou();
         return responds ? NodeState.UP : NodeState.UNREACHABLE;
     }
 
@@ -200,7 +203,7 @@ final class Evidence {
                 .thenComparing(Comparator.naturalOrder());
         return links.nodesToRemove(running, oldestFirst).stream()
                 .collect(Collectors.toMap(
-                        node -> node, node -> isolation(node, links.observers().get(node))));
+                        node -> node, node -> isolation(node, links.observers().getOrDefault(node, Set.of()))));
     }
 
     private Fault isolation(NodeId node, Set<NodeId> others) {

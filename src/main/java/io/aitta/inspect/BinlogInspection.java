@@ -94,7 +94,7 @@ final class BinlogInspection {
             readRows(checkpointRow);
         } catch (JournalException corrupt) {
             isStateTracked = false;
-            problem(lastRow, corrupt.getMessage());
+            problem(lastRow, String.valueOf(corrupt.getMessage()));
         }
         var log = state.durable().log();
         if (isStateTracked) {
@@ -196,7 +196,7 @@ final class BinlogInspection {
             observer.accept(row, event);
         } catch (JournalFormatException | IllegalArgumentException | IllegalStateException corrupt) {
             isStateTracked &= !isNew;
-            problem(row.sequenceNumber(), corrupt.getMessage());
+            problem(row.sequenceNumber(), String.valueOf(corrupt.getMessage()));
         }
     }
 

@@ -46,7 +46,7 @@ public final class Inspection {
                 }
             }
         } catch (JournalException corrupt) {
-            problems.add(new Defect("", "binlog", corrupt.getMessage()));
+            problems.add(unreadable("binlog", corrupt));
         }
         return new Binlogs(reports, problems);
     }
@@ -63,7 +63,7 @@ public final class Inspection {
         try {
             return OfflineStore.applyStates(node.store().get());
         } catch (StoreException corrupt) {
-            problems.add(new Defect("", "store", corrupt.getMessage()));
+            problems.add(unreadable("store", corrupt));
             return Map.of();
         }
     }
@@ -82,8 +82,12 @@ public final class Inspection {
                             .toList(),
                     found.problemsLeftOut());
         } catch (StoreException corrupt) {
-            return new StoreReport(List.of(), List.of(new Defect("", "store", corrupt.getMessage())), 0);
+            return new StoreReport(List.of(), List.of(unreadable("store", corrupt)), 0);
         }
+    }
+
+    private static Defect unreadable(String where, RuntimeException failure) {
+        return new Defect("", where, String.valueOf(failure.getMessage()));
     }
 
     private static StoreReport.Replica report(OfflineStore.Replica replica) {

@@ -1,5 +1,7 @@
 package io.aitta.internals;
 
+import static java.util.Objects.requireNonNull;
+
 import java.lang.reflect.Field;
 import java.time.Duration;
 import java.util.HashSet;
@@ -99,9 +101,9 @@ public final class ArteryConnections {
     private static scala.collection.Map<Object, Association.OutboundStreamMatValues> streamsOf(
             Association association) {
         try {
-            return ((AtomicReference<scala.collection.Map<Object, Association.OutboundStreamMatValues>>)
-                            STREAMS.get(association))
-                    .get();
+            var streams = (AtomicReference<scala.collection.Map<Object, Association.OutboundStreamMatValues>>)
+                    STREAMS.get(association);
+            return requireNonNull(streams.get());
         } catch (IllegalAccessException e) {
             throw new IllegalStateException(e);
         }

@@ -1,5 +1,7 @@
 package io.aitta.internals;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.CorruptDataException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -83,17 +85,18 @@ final class ChecksummedFile extends FileBaseDefault {
     }
 
     private void recover() throws IOException {
-        if (!lookForNewest()) {
+        var found = lookForNewest();
+        if (found == null) {
             return;
         }
-        if (newestIncomplete > newest.version()) {
+        if (newestIncomplete > found.version()) {
             LOG.warn(
                     "Dropping an incomplete write (version {}) of {}. It is not recorded as synced, as after a crash"
                             + " before its fsync; such a write was never acknowledged",
                     newestIncomplete,
                     name);
         }
-        ByteBuffer chunk = ByteBuffer.allocate(newest.blocks() * ChunkChecksum.BLOCK);
+        ByteBuffer chunk = ByteBuffer.allocate(found.blocks() * ChunkChecksum.BLOCK);
         readFully(chunk, newestPosition);
         writeFully(chunk.flip(), newestPosition);
         file.force(false);
@@ -107,14 +110,15 @@ final class ChecksummedFile extends FileBaseDefault {
      */
     static long newestVersion(Path path) throws IOException {
         try (var file = FileChannel.open(path, StandardOpenOption.READ)) {
-            var checksummed = new ChecksummedFile(path.toString(), file);
-            return checksummed.lookForNewest() ? checksummed.newest.version() : 0;
+            var found = new ChecksummedFile(path.toString(), file).lookForNewest();
+            return found == null ? 0 : found.version();
         }
     }
 
-    private boolean lookForNewest() throws IOException {
+    /** Scans the file, and returns the header of its newest complete chunk; null if the file has no such chunk. */
+    private ChunkChecksum.@Nullable Header lookForNewest() throws IOException {
         if (file.size() < 2L * ChunkChecksum.BLOCK) {
-            return false;
+            return null;
         }
         scan();
         byte[] header = new byte[2 * ChunkChecksum.BLOCK];
@@ -129,10 +133,10 @@ final class ChecksummedFile extends FileBaseDefault {
                     + (newest == null ? "none" : newest.version()));
         }
         if (newest == null) {
-            return false;
+            return null;
         }
         presentedHeader = ChunkChecksum.fileHeaderNaming(header, newest, newestPosition / ChunkChecksum.BLOCK);
-        return true;
+        return newest;
     }
 
     private void scan() throws IOException {
@@ -154,7 +158,7 @@ final class ChecksummedFile extends FileBaseDefault {
                     && position + length <= size
                     && length <= Integer.MAX_VALUE
                     && isWhole(position, (int) length)) {
-                wholeChunks.add(position);
+                requireNonNull(wholeChunks, "the recovery has ended").add(position);
                 if (newest == null || header.version() > newest.version()) {
                     newest = header;
                     newestPosition = position;
@@ -174,6 +178,7 @@ final class ChecksummedFile extends FileBaseDefault {
     }
 
     @Override
+    @SuppressWarnings("UnsynchronizedOverridesSynchronized") // Reads must not wait for a write.
     public int read(ByteBuffer destination, long position) throws IOException {
         if (wholeChunks == null) {
             return file.read(destination, position);

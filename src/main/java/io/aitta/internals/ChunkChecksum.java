@@ -69,7 +69,7 @@ final class ChunkChecksum {
     static void addChecksum(ByteBuffer chunk) {
         String text = headerText(chunk);
         int at = text == null ? -1 : text.stripTrailing().length();
-        if (at < 0 || text.length() - at < CHECKSUM_LENGTH) {
+        if (text == null || text.length() - at < CHECKSUM_LENGTH) {
             throw new IllegalStateException("no space for a checksum in the chunk header '" + text + "'");
         }
         put(chunk, at, KEY + String.format(Locale.ROOT, "%08x", checksum(chunk)));
@@ -81,7 +81,10 @@ final class ChunkChecksum {
      */
     static boolean isWhole(ByteBuffer chunk) {
         String text = headerText(chunk);
-        int at = text == null ? -1 : text.indexOf(KEY);
+        if (text == null) {
+            return false;
+        }
+        int at = text.indexOf(KEY);
         if (at < 0 || text.length() < at + CHECKSUM_LENGTH) {
             return false;
         }

@@ -33,7 +33,10 @@ public final class SlowLog {
 
     private final int maxCapacity;
     private final Counter entered;
+
+    @SuppressWarnings("JdkObsolete") // ArrayDeque has no replaceAll.
     private final LinkedList<Entry> newestFirst = new LinkedList<>();
+
     private volatile long thresholdNanos;
     private int capacity;
     private long nextId;

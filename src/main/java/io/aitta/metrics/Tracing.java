@@ -1,9 +1,12 @@
 package io.aitta.metrics;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.config.ConfigSection;
 import io.aitta.config.Settings;
 import io.opentelemetry.api.common.AttributeKey;
 import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.api.trace.SpanBuilder;
 import io.opentelemetry.api.trace.SpanContext;
 import io.opentelemetry.api.trace.SpanKind;
 import io.opentelemetry.api.trace.StatusCode;
@@ -94,7 +97,7 @@ public final class Tracing implements AutoCloseable {
     public void ended(SlowRequest request, @Nullable String traceparent, boolean failed) {
         long endNanos = TimeUnit.MILLISECONDS.toNanos(request.wallMillis());
         long startNanos = endNanos - request.nanos();
-        Span span = tracer.spanBuilder(request.operation())
+        Span span = spanBuilder(request.operation())
                 .setParent(parent(traceparent))
                 .setSpanKind(SpanKind.SERVER)
                 .setStartTimestamp(startNanos, TimeUnit.NANOSECONDS)
@@ -125,12 +128,16 @@ public final class Tracing implements AutoCloseable {
     }
 
     private long stage(Span request, String name, long startNanos, long nanos) {
-        tracer.spanBuilder(name)
+        spanBuilder(name)
                 .setParent(Context.root().with(request))
                 .setStartTimestamp(startNanos, TimeUnit.NANOSECONDS)
                 .startSpan()
                 .end(startNanos + nanos, TimeUnit.NANOSECONDS);
         return startNanos + nanos;
+    }
+
+    private SpanBuilder spanBuilder(String name) {
+        return requireNonNull(tracer, "tracing is off").spanBuilder(name);
     }
 
     private static Context parent(@Nullable String traceparent) {

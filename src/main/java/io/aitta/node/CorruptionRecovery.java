@@ -121,7 +121,7 @@ final class CorruptionRecovery implements AutoCloseable {
             }
             decided = new Rebuild(now, ((Safe) verdict).terms());
         }
-        return save();
+        return save(decided);
     }
 
     private Verdict confirm(Instant now) {
@@ -157,7 +157,7 @@ final class CorruptionRecovery implements AutoCloseable {
                 .toList();
         var peers = agents.statuses(
                         byPeer.keySet(),
-                        peer -> NodeAgentClient.replicasOf(byPeer.get(peer)).build(),
+                        peer -> NodeAgentClient.replicasOf(byPeer.getOrDefault(peer, List.of())).build(),
                         REQUEST_TIMEOUT)
                 .toCompletableFuture();
         var check = new RebuildCheck(
@@ -185,13 +185,13 @@ final class CorruptionRecovery implements AutoCloseable {
         return holders;
     }
 
-    private synchronized Optional<String> save() {
+    private synchronized Optional<String> save(Rebuild rebuild) {
         if (closed) {
             // The node may have restarted, and its replicas may have voted again, so the decision is no longer safe.
             return Optional.of("it is stopping");
         }
         try {
-            decided.savePending(dataDir);
+            rebuild.savePending(dataDir);
             return Optional.empty();
         } catch (IOException e) {
             return Optional.of("it cannot write to " + dataDir + ": " + e.getMessage());

@@ -27,6 +27,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -136,7 +137,7 @@ final class ForcedRecovery {
         }
     }
 
-    private ResourceUnavailableException unusable(String why) {
+    private ResourceUnavailableException unusable(@Nullable String why) {
         return new ResourceUnavailableException("no cluster can be forced from " + directory.path() + ", because " + why
                 + ". Use another surviving node, 'aitta backup salvage', or a backup");
     }

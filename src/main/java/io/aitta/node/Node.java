@@ -175,6 +175,7 @@ final class Node implements AutoCloseable {
     private Metrics metrics;
     private Ports ports;
 
+    @SuppressWarnings("NullAway.Init") // start sets the other fields.
     private Node(Settings settings, DataDirectory directory) {
         this.settings = settings;
         this.directory = directory;

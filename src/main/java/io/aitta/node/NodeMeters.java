@@ -1,5 +1,7 @@
 package io.aitta.node;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.MemoryBudget;
 import io.aitta.api.TopologySource;
@@ -334,7 +336,7 @@ final class NodeMeters {
             ended.add(move.id());
             boolean isNew = countedMoves != null && !countedMoves.contains(move.id());
             if (isNew && isOrchestrator()) {
-                finishedMoves.get(move.outcome()).increment();
+                requireNonNull(finishedMoves.get(move.outcome())).increment();
             }
         }
         countedMoves = ended;

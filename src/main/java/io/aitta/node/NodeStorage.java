@@ -1,5 +1,7 @@
 package io.aitta.node;
 
+import static java.util.Objects.requireNonNull;
+
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigValueFactory;
 import io.aitta.common.NodeId;
@@ -32,7 +34,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,9 +65,10 @@ final class NodeStorage implements AutoCloseable {
     private final Path storeDir;
     private final Path scratchDir;
 
-    private @Nullable Journal journal;
-    private @Nullable RocksStore store;
+    private Journal journal;
+    private RocksStore store;
 
+    @SuppressWarnings("NullAway.Init") // open sets the journal and the store. If it fails, only close is called.
     private NodeStorage(Settings settings, DataDirectory directory, JournalMetrics metrics, LocalReplicas replicas) {
         this.settings = settings;
         this.self = directory.identity().nodeId();
@@ -273,11 +275,12 @@ final class NodeStorage implements AutoCloseable {
 
     private static void moveInto(Path target, Predicate<Path> isToMove) throws IOException {
         Files.createDirectories(target, DataDirectory.OF_OWNER);
-        for (Path file : list(target.getParent(), isToMove)) {
+        Path parent = requireNonNull(target.getParent());
+        for (Path file : list(parent, isToMove)) {
             Files.move(file, target.resolve(file.getFileName()), StandardCopyOption.ATOMIC_MOVE);
         }
         DurableFile.syncDirectory(target);
-        DurableFile.syncDirectory(target.getParent());
+        DurableFile.syncDirectory(parent);
     }
 
     /** Deletes the files that were set aside, to free their space. Blocks. */

@@ -1,5 +1,7 @@
 package io.aitta.node;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.NodeReport;
@@ -73,7 +75,7 @@ final class RebuildCheck {
                 return new Unsafe("it may have the last copy of " + partition + ": " + obstacle.get()
                         + ". The rebuild begins when all other voters are intact and up to date");
             }
-            terms.put(partition, primaries.get(partition).term());
+            terms.put(partition, requireNonNull(primaries.get(partition)).term());
         }
         return new Safe(terms);
     }
@@ -108,9 +110,9 @@ final class RebuildCheck {
                 || !replica.getPrimary().equals(group.primary().value())) {
             return Optional.of("does not follow the primary " + group.primary());
         }
+        var peer = group.peers().get(voter);
         boolean isUpToDate = voter.equals(group.primary())
-                || replica.getRole() == Role.ROLE_SECONDARY
-                        && group.peers().get(voter).caughtUp();
+                || replica.getRole() == Role.ROLE_SECONDARY && peer != null && peer.caughtUp();
         return isUpToDate ? Optional.empty() : Optional.of("has not caught up");
     }
 }

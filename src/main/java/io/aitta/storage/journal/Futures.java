@@ -10,6 +10,10 @@ import scala.concurrent.Promise;
 final class Futures {
     private Futures() {}
 
+    static <T> Future<T> toScala(CompletionStage<T> stage) {
+        return toScala(stage, Function.identity());
+    }
+
     /**
      * @param result maps the value of the stage. It must be quick, because it runs on the journal's thread. Callbacks
      *     of the returned future run on other threads

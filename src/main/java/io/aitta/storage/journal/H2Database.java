@@ -1,5 +1,7 @@
 package io.aitta.storage.journal;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.base.Throwables;
 import io.aitta.common.CorruptDataException;
 import io.aitta.config.DurableFile;
@@ -31,6 +33,7 @@ import slick.jdbc.JdbcProfile;
  */
 final class H2Database implements SqlDatabase {
     private static final String NAME = "journal";
+    private static final String MARKER = "JOURNAL";
     private static final int TIDY_BYTES = 256 * 1024;
     private static final int POOR_FILL_PERCENT = 50;
 
@@ -109,11 +112,11 @@ final class H2Database implements SqlDatabase {
      * is missing, opening fails instead of creating an empty journal.
      */
     private static Path markerIn(Path directory) {
-        return directory.resolve("JOURNAL");
+        return directory.resolve(MARKER);
     }
 
     static boolean isOwnFile(Path file) {
-        return file.equals(markerIn(file.getParent())) || file.endsWith(NAME + ".mv.db");
+        return file.endsWith(MARKER) || file.endsWith(NAME + ".mv.db");
     }
 
     /** Whether the directory has, or once had, an H2 journal. */
@@ -145,7 +148,7 @@ final class H2Database implements SqlDatabase {
             Files.writeString(
                     marker,
                     "This directory holds the binlogs of an Aitta node. Without them the node must not start under its old id.\n");
-            DurableFile.syncDirectory(marker.getParent());
+            DurableFile.syncParent(marker);
         } catch (IOException e) {
             throw new JournalException(
                     "the journal directory " + marker.getParent() + " cannot be written: " + e.getMessage(), e);
@@ -183,7 +186,7 @@ final class H2Database implements SqlDatabase {
 
     @Override
     public void abandon(Connection connection) {
-        engine.shutDownImmediately();
+        requireNonNull(engine, "the database was never opened").shutDownImmediately();
     }
 
     @Override
@@ -234,7 +237,7 @@ final class H2Database implements SqlDatabase {
                 "the journal file " + filePath(NAME) + " cannot be opened: " + JournalException.rootMessage(e), e);
     }
 
-    private JournalException corrupt(String how, @Nullable SQLException cause) {
+    private JournalException corrupt(@Nullable String how, @Nullable SQLException cause) {
         var evidence = new CorruptDataException(filePath(NAME) + ": " + how);
         evidence.initCause(cause);
         return JournalException.corrupt("the journal file " + filePath(NAME), how, evidence);

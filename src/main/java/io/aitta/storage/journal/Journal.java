@@ -93,7 +93,7 @@ public final class Journal implements AutoCloseable {
             var database =
                     settings.backend() == Backend.POSTGRES ? new PostgresDatabase(settings) : new H2Database(settings);
             var sql = new SqlJournal(faults.apply(database), settings, metrics, corruption);
-            opened.register(sql::close);
+            opened.register(sql);
             var readers = new JournalReaders(settings, corruption);
             opened.register(readers::close);
             var journal = new Journal(opened, segments, sql, readers);
@@ -116,7 +116,7 @@ public final class Journal implements AutoCloseable {
     private static void lock(Path directory, Closer opened) throws IOException {
         if (!Files.isDirectory(directory)) {
             Files.createDirectories(directory, DataDirectory.OF_OWNER);
-            DurableFile.syncDirectory(directory.getParent());
+            DurableFile.syncParent(directory);
         }
         opened.register(FileLocks.lock(
                 directory.resolve("lock"),

@@ -21,7 +21,7 @@ public final class JournalException extends RuntimeException {
         super(message);
     }
 
-    static JournalException corrupt(String what, String how, Throwable evidence) {
+    static JournalException corrupt(String what, @Nullable String how, Throwable evidence) {
         return new JournalException(what + " is corrupt: " + how + ". " + DataDirectory.RECOVERY_ADVICE, evidence);
     }
 

@@ -1,5 +1,7 @@
 package io.aitta.storage.journal;
 
+import static java.util.Objects.requireNonNull;
+
 import com.typesafe.config.Config;
 import io.aitta.config.ConfigSection;
 import io.aitta.config.LocalPaths;
@@ -41,7 +43,7 @@ record JournalSettings(
         var postgres = ConfigSection.of(root, "aitta.journal.postgres");
         String name = section.string("backend");
         section.require(BACKENDS.containsKey(name), "backend", "segments, h2 or postgres");
-        Backend backend = BACKENDS.get(name);
+        Backend backend = requireNonNull(BACKENDS.get(name));
         String directory = section.string("dir");
         section.require(backend == Backend.POSTGRES || !directory.isBlank(), "dir", "the directory of the journal");
         String url = postgres.string("url");

@@ -3,6 +3,7 @@ package io.aitta.storage.journal;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
+import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.CorruptDataException;
 import java.io.Closeable;
@@ -102,6 +103,7 @@ final class Segment implements Closeable {
     /** The total size of this segment's live records: those that the {@link SegmentIndex} refers to. */
     int liveBytes;
 
+    @SuppressWarnings("ByteBufferBackingArray") // Every caller passes a heap buffer that covers its whole array.
     private Segment(Disk disk, Path path, @Nullable FileChannel file, ByteBuffer header) throws IOException {
         this.disk = disk;
         this.path = path;
@@ -123,7 +125,7 @@ final class Segment implements Closeable {
         header.putLong(4, RANDOM.nextLong() | SALT_BITS).putLong(12, number).putInt(20, previousLength);
         header.putInt(0, crc(header, 0, HEADER_BYTES));
         var file = disk.open(path, CREATE_NEW, READ, WRITE);
-        try (var directory = disk.open(path.getParent(), READ)) {
+        try (var directory = disk.open(requireNonNull(path.getParent()), READ)) {
             write(file, header, 0);
             file.force(false);
             directory.force(true);
@@ -182,10 +184,14 @@ final class Segment implements Closeable {
 
     /** Records that the segment, which gets no more frames, now has an index file, and closes the segment's file. */
     void indexedBy(SegmentIndexFile written) throws IOException {
-        var open = file;
+        var open = openFile();
         indexFile = written;
         file = null;
         open.close();
+    }
+
+    private FileChannel openFile() {
+        return requireNonNull(file, "a segment with an index file is neither scanned nor written");
     }
 
     int length() {
@@ -210,7 +216,7 @@ final class Segment implements Closeable {
      */
     void scan(int durableLength, ByteBuffer content, ObjLongConsumer<SegmentRecord.Key> records, CorruptRecords corrupt)
             throws IOException {
-        read(file, path, content.clear().limit(fileBytes), 0);
+        read(openFile(), path, content.clear().limit(fileBytes), 0);
         toggleSalt(content, 0);
         while (true) {
             boolean isIntact = isIntactFrame(content, length);
@@ -387,13 +393,13 @@ final class Segment implements Closeable {
      */
     void rewriteLastFrame() throws IOException {
         var frame = ByteBuffer.allocate(length - lastFrame);
-        read(file, path, frame, lastFrame);
-        write(file, frame.flip(), lastFrame);
+        read(openFile(), path, frame, lastFrame);
+        write(openFile(), frame.flip(), lastFrame);
     }
 
     /** Truncates the file after the last durable frame. The truncation is durable after the next {@link #sync}. */
     void truncate() throws IOException {
-        file.truncate(length);
+        openFile().truncate(length);
         fileBytes = length;
     }
 
@@ -431,16 +437,17 @@ final class Segment implements Closeable {
             frame.put((byte) 0);
         }
         toggleSalt(frame.flip(), length);
-        write(file, frame, length);
+        write(openFile(), frame, length);
         fileBytes = Math.max(fileBytes, length + frame.limit());
         return locations;
     }
 
     /** Extends the file to this size, with zeros. */
+    @SuppressWarnings("NonAtomicVolatileUpdate") // Only one thread writes.
     void preallocate(int size) throws IOException {
         while (fileBytes < size) {
             int bytes = Math.min(size - fileBytes, ZEROS.capacity());
-            write(file, ZEROS.slice(0, bytes), fileBytes);
+            write(openFile(), ZEROS.slice(0, bytes), fileBytes);
             fileBytes += bytes;
         }
     }
@@ -452,7 +459,7 @@ final class Segment implements Closeable {
     }
 
     void sync() throws IOException {
-        file.force(false);
+        openFile().force(false);
     }
 
     static void write(FileChannel file, ByteBuffer bytes, int offset) throws IOException {

@@ -40,7 +40,7 @@ final class SegmentCleaner {
      */
     private @Nullable Segment source;
 
-    private long @Nullable [] locations;
+    private long[] locations = new long[0];
     private int next;
 
     SegmentCleaner(SegmentLog log, JournalSettings settings, Corruption corruption) {
@@ -70,7 +70,7 @@ final class SegmentCleaner {
         if (log.isOldestDead()) {
             log.deleteOldest();
             source = null;
-            locations = null;
+            locations = new long[0];
             return true;
         }
         boolean isDue = isSealed && oldest.liveBytes <= oldest.length() / SPARSE || hasTooMuchGarbage();

@@ -1,5 +1,7 @@
 package io.aitta.storage.journal;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.storage.journal.SegmentIndexFile.Contents;
 import io.aitta.storage.journal.SegmentIndexFile.EventRun;
 import io.aitta.storage.journal.SegmentIndexFile.OtherRecord;
@@ -75,6 +77,7 @@ final class SegmentIndex {
         }
 
         void add(long location) {
+            requireNonNull(locations, "a segment with an index file gets no more events");
             if (position + count == locations.length) {
                 locations = Arrays.copyOf(locations, 2 * locations.length);
             }

@@ -56,7 +56,7 @@ public final class SegmentJournalPlugin extends AsyncWriteJournal {
 
     @Override
     public Future<Void> doAsyncDeleteMessagesTo(String persistenceId, long toSequenceNr) {
-        return Futures.toScala(segments.deleteEvents(persistenceId, toSequenceNr), done -> done);
+        return Futures.toScala(segments.deleteEvents(persistenceId, toSequenceNr));
     }
 
     @Override
@@ -80,7 +80,7 @@ public final class SegmentJournalPlugin extends AsyncWriteJournal {
             }
             return null;
         });
-        return Futures.toScala(replayed, done -> done);
+        return Futures.toScala(replayed);
     }
 
     private PersistentRepr decode(String persistenceId, EventRow row) {

@@ -2,6 +2,7 @@ package io.aitta.storage.journal;
 
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
+import static java.util.Objects.requireNonNull;
 
 import com.google.common.io.Closer;
 import com.google.common.util.concurrent.Uninterruptibles;
@@ -103,6 +104,7 @@ final class SegmentLog implements BinlogReader {
     /** True while a durable frame is only partly indexed. The log must be reopened to recover from that. */
     private boolean isIndexBehind;
 
+    @SuppressWarnings("NullAway.Init") // recover sets the manifest and the segments.
     private SegmentLog(Segment.Disk disk, Path journalDirectory, int segmentBytes) {
         this.disk = disk;
         this.directory = journalDirectory.resolve(DIRECTORY);
@@ -180,7 +182,7 @@ final class SegmentLog implements BinlogReader {
     private void create(Path manifestPath) throws IOException {
         Files.createDirectories(directory, DataDirectory.OF_OWNER);
         Segment.create(disk, pathOf(1), 1, 0).close();
-        DurableFile.syncDirectory(directory.getParent());
+        DurableFile.syncParent(directory);
         DurableFile.replace(
                 manifestPath,
                 new SegmentManifest(1, 1, Segment.HEADER_BYTES).encode().array());
@@ -229,7 +231,9 @@ final class SegmentLog implements BinlogReader {
         var indexed = summary == null ? Optional.<Segment>empty() : Segment.of(disk, pathOf(number), number, summary);
         active = indexed.isPresent() ? indexed.get() : Segment.open(disk, pathOf(number), number, isWritable);
         bySlot.put(slotOf(number), active);
-        indexed.ifPresent(segment -> index.load(slotOf(number), summary.contents()));
+        if (summary != null && indexed.isPresent()) {
+            index.load(slotOf(number), summary.contents());
+        }
         return indexed.isPresent();
     }
 
@@ -249,7 +253,8 @@ final class SegmentLog implements BinlogReader {
         var summaries = new HashMap<Long, SegmentIndexFile.Summary>();
         reads.forEach((number, read) -> {
             try {
-                Uninterruptibles.getUninterruptibly(read).ifPresent(summary -> summaries.put(number, summary));
+                requireNonNull(Uninterruptibles.getUninterruptibly(read))
+                        .ifPresent(summary -> summaries.put(number, summary));
             } catch (ExecutionException e) {
                 LOG.warn("{} cannot be read, so its segment is scanned", indexPathOf(number), e.getCause());
             }
@@ -447,8 +452,9 @@ final class SegmentLog implements BinlogReader {
         new SegmentManifest(first.number, last.number, last.length()).write(manifest);
     }
 
+    @SuppressWarnings("NonAtomicVolatileUpdate") // Only one thread writes.
     private void count(int slot, int change) {
-        bySlot.get(slot).liveBytes += change;
+        requireNonNull(bySlot.get(slot)).liveBytes += change;
         liveBytes += change;
     }
 
@@ -596,7 +602,7 @@ final class SegmentLog implements BinlogReader {
         }
         var segment = existing(slot);
         try {
-            return segment.indexFile().locations(segment, slices);
+            return requireNonNull(segment.indexFile()).locations(segment, slices);
         } catch (CorruptDataException e) {
             throw scanAtNextStart(segment, e);
         }
@@ -650,7 +656,7 @@ final class SegmentLog implements BinlogReader {
     }
 
     private Segment segment(long number) {
-        return bySlot.get(slotOf(number));
+        return requireNonNull(bySlot.get(slotOf(number)));
     }
 
     static int slotOf(long number) {

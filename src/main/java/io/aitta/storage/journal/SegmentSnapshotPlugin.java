@@ -36,7 +36,7 @@ public final class SegmentSnapshotPlugin extends SnapshotStore {
                     + " has metadata, which this journal does not keep");
         }
         var row = codec.encode(metadata.sequenceNr(), "", metadata.timestamp(), "", snapshot);
-        return Futures.toScala(segments.saveSnapshot(metadata.persistenceId(), row), done -> done);
+        return Futures.toScala(segments.saveSnapshot(metadata.persistenceId(), row));
     }
 
     @Override
@@ -48,6 +48,6 @@ public final class SegmentSnapshotPlugin extends SnapshotStore {
 
     @Override
     public Future<Void> doDeleteAsync(String persistenceId, SnapshotSelectionCriteria criteria) {
-        return Futures.toScala(segments.deleteSnapshots(persistenceId, criteria), done -> done);
+        return Futures.toScala(segments.deleteSnapshots(persistenceId, criteria));
     }
 }

@@ -48,7 +48,10 @@ final class SegmentWriter implements AutoCloseable {
     private final JournalMetrics metrics;
     private final Queue<Write<?>> queue = new ConcurrentLinkedQueue<>();
     private final Thread thread = new Thread(this::run, "aitta-journal-writer");
+
+    @SuppressWarnings("UnnecessaryLambda") // Always the same object, so that a Round runs the action only once.
     private final Runnable wake = () -> LockSupport.unpark(thread);
+
     private volatile boolean closing;
     /** The {@link System#nanoTime} at which the work in progress started; null if the writer is idle. */
     private volatile @Nullable Long busySinceNanos;
@@ -62,6 +65,9 @@ final class SegmentWriter implements AutoCloseable {
         final long bytes;
         final Function<List<SegmentRecord>, T> change;
         final CompletableFuture<T> future = new CompletableFuture<>();
+
+        /** Null until the change has run, and for a change without a result. */
+        @Nullable
         T result;
 
         Write(String persistenceId, long bytes, Function<List<SegmentRecord>, T> change) {
@@ -155,7 +161,7 @@ final class SegmentWriter implements AutoCloseable {
                 LOG.info("The journal can be written again");
             }
             if (failure != null) {
-                fail(group);
+                fail(group, failure);
                 return false;
             }
             commit(group);
@@ -172,7 +178,7 @@ final class SegmentWriter implements AutoCloseable {
             }
             failure = e;
             repairAtNanos = System.nanoTime() + settings.reopenDelay().toNanos();
-            fail(group);
+            fail(group, e);
             return false;
         } finally {
             busySinceNanos = null;
@@ -206,8 +212,8 @@ final class SegmentWriter implements AutoCloseable {
         Round.run(() -> group.forEach(Write::succeed));
     }
 
-    private void fail(List<Write<?>> group) {
-        group.forEach(write -> write.future.completeExceptionally(JournalException.writeFailed(failure)));
+    private static void fail(List<Write<?>> group, Throwable cause) {
+        group.forEach(write -> write.future.completeExceptionally(JournalException.writeFailed(cause)));
     }
 
     /** Drains the queue, then closes the log. Idempotent. */

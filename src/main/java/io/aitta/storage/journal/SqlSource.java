@@ -1,5 +1,7 @@
 package io.aitta.storage.journal;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.reflect.Reflection;
 import com.google.common.util.concurrent.Uninterruptibles;
 import io.aitta.metrics.JournalMetrics;
@@ -76,15 +78,16 @@ final class SqlSource implements AutoCloseable {
         if (connection == null && !isClosed && System.nanoTime() - reopenAtNanos >= 0) {
             reopen();
         }
-        if (connection == null) {
+        var open = connection;
+        if (open == null) {
             var reason = isClosed
                     ? new JournalException("the journal is closed")
                     : new JournalException(
-                            "the journal is not open: " + JournalException.rootMessage(failure), failure);
+                            "the journal is not open: " + JournalException.rootMessage(whyNotOpen()), failure);
             permit.release();
             throw reason;
         }
-        return new Loan().watched(Connection.class, connection);
+        return new Loan().watched(Connection.class, open);
     }
 
     /**
@@ -94,8 +97,16 @@ final class SqlSource implements AutoCloseable {
     <T> T withDriverConnection(Work<T> work) throws SQLException {
         var borrowed = borrow();
         try (borrowed) {
-            return watch(() -> work.on(connection));
+            return watch(() -> work.on(openConnection()));
         }
+    }
+
+    private Connection openConnection() {
+        return requireNonNull(connection, "the database is not open");
+    }
+
+    private Throwable whyNotOpen() {
+        return requireNonNull(failure, "the database has not failed");
     }
 
     private <T> T watch(Callable<T> call) throws SQLException {
@@ -103,14 +114,15 @@ final class SqlSource implements AutoCloseable {
         try {
             return call.call();
         } catch (Exception | Error e) {
-            Throwable cause = e instanceof InvocationTargetException ? e.getCause() : e;
+            Throwable cause = e instanceof InvocationTargetException wrapper ? wrapper.getTargetException() : e;
             if (cause instanceof SQLException rejected && isRowError(rejected)) {
                 throw rejected;
             }
-            if (connection != null) {
+            var failed = connection;
+            if (failed != null) {
                 metrics.failed();
                 LOG.error("The journal's database has failed; nothing is acknowledged until it is open again", cause);
-                abandon(cause);
+                abandon(failed, cause);
             }
             throw JournalException.writeFailed(failure == null ? cause : failure);
         } finally {
@@ -123,8 +135,7 @@ final class SqlSource implements AutoCloseable {
         return e.getSQLState() != null && e.getSQLState().matches("2[23].*");
     }
 
-    private void abandon(Throwable cause) {
-        var failed = connection;
+    private void abandon(Connection failed, Throwable cause) {
         failedToOpen(cause);
         connection = null;
         try {
@@ -191,7 +202,7 @@ final class SqlSource implements AutoCloseable {
                 if (isClose) {
                     return null;
                 }
-                throw JournalException.writeFailed(failure);
+                throw JournalException.writeFailed(whyNotOpen());
             }
             Object result = watch(() -> method.invoke(target, arguments));
             if (method.getName().equals("executeUpdate")) {
@@ -206,15 +217,16 @@ final class SqlSource implements AutoCloseable {
             isReturned = true;
             try {
                 if (connection == null) {
-                    throw JournalException.writeFailed(failure);
+                    throw JournalException.writeFailed(whyNotOpen());
                 }
                 long written = System.nanoTime();
                 watch(() -> {
-                    if (!connection.getAutoCommit()) {
-                        connection.rollback();
-                        connection.setAutoCommit(true);
+                    var open = openConnection();
+                    if (!open.getAutoCommit()) {
+                        open.rollback();
+                        open.setAutoCommit(true);
                     }
-                    database.sync(connection);
+                    database.sync(open);
                     return null;
                 });
                 if (writtenRows > 0) {
@@ -232,11 +244,12 @@ final class SqlSource implements AutoCloseable {
         boolean isFree = Uninterruptibles.tryAcquireUninterruptibly(permit, CLOSE_SECONDS, TimeUnit.SECONDS);
         try {
             isClosed = true;
-            if (connection != null && isFree) {
-                database.close(connection);
-            } else if (connection != null) {
+            var open = connection;
+            if (open != null && isFree) {
+                database.close(open);
+            } else if (open != null) {
                 // A replay that was cut short by ActorSystem termination never returns the connection.
-                abandon(new JournalException("the journal is closed"));
+                abandon(open, new JournalException("the journal is closed"));
             }
         } catch (SQLException e) {
             throw new JournalException("closing the journal failed: " + e.getMessage(), e);

@@ -85,13 +85,12 @@ class CachedRows {
     final void write(RowBatch entry, ApplyStateRecord next) throws RocksDBException {
         long bytes = DirtyRows.bytesOf(entry);
         if (!entry.deletedRanges().isEmpty() || !cache.admits(bytes)) {
-            writeThrough(() -> {
+            writeThrough(CloseGuard.withoutResult(() -> {
                 try (var batch = new WriteBatch()) {
                     Rows.add(entry, next.getDataId(), batch);
                     commit(batch, next);
                 }
-                return null;
-            });
+            }));
             return;
         }
         cache.reserve(bytes);

@@ -6,10 +6,10 @@ import org.rocksdb.RocksDBException;
 
 /**
  * Allows calls into RocksDB only while the store is open, because using its native memory after closing would crash the
- * process. Code is <em>inside the guard</em> while it runs as the action of {@link #call} or {@link #runIfOpen}.
- * Closing waits for calls in progress, and later calls are rejected. Also converts RocksDB's errors to
- * {@link StoreException}, and reports those that mean corrupt data. That includes the errors of background compactions,
- * which fail the next write.
+ * process. Code is <em>inside the guard</em> while it runs as the action of {@link #call}, {@link #run} or
+ * {@link #runIfOpen}. Closing waits for calls in progress, and later calls are rejected. Also converts RocksDB's errors
+ * to {@link StoreException}, and reports those that mean corrupt data. That includes the errors of background
+ * compactions, which fail the next write.
  */
 final class CloseGuard {
     @FunctionalInterface
@@ -54,6 +54,19 @@ final class CloseGuard {
         }
     }
 
+    /** Like {@link #call}, for a task without a result. */
+    void run(String doing, Task task) {
+        call(doing, withoutResult(task));
+    }
+
+    @SuppressWarnings("NullAway") // Null is the only value of Void.
+    static Action<Void> withoutResult(Task task) {
+        return () -> {
+            task.run();
+            return null;
+        };
+    }
+
     /** Reports the failure if it indicates corruption, and returns it. */
     StoreException reported(StoreException failure) {
         corruption.check("the store", failure);
@@ -68,10 +81,7 @@ final class CloseGuard {
         lock.readLock().lock();
         try {
             if (!closed) {
-                call(doing, () -> {
-                    task.run();
-                    return null;
-                });
+                run(doing, task);
             }
         } finally {
             lock.readLock().unlock();
@@ -79,7 +89,7 @@ final class CloseGuard {
     }
 
     /** Waits for calls in progress, rejects new ones, and runs {@code last} if the store was not closed before. */
-    void close(Action<Void> last) {
+    void close(Task last) {
         lock.writeLock().lock();
         try {
             if (!closed) {

@@ -5,6 +5,7 @@ import io.aitta.common.CorruptDataException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.Status;
 
@@ -39,7 +40,7 @@ public final class Corruption {
     }
 
     /** @param what names the corrupt component in the report, such as "the store" */
-    public void report(String what, String evidence) {
+    public void report(String what, @Nullable String evidence) {
         first.complete(what + " is corrupt (" + evidence + ")");
     }
 

@@ -93,9 +93,9 @@ record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long
             private byte[] last = to;
 
             @Override
-            protected Map.Entry<byte[], byte[]> computeNext() {
+            protected Map.@Nullable Entry<byte[], byte[]> computeNext() {
                 // The tree has no descending iterator.
-                var row = reverse ? rows.maxBefore(last) : ascending.nextOption();
+                var row = ascending == null ? rows.maxBefore(last) : ascending.nextOption();
                 if (row.isEmpty()) {
                     return endOfData();
                 }

@@ -61,6 +61,7 @@ public final class DiskMonitor implements AutoCloseable {
     /** The error message if a disk has less than the minimum free space or cannot be checked; otherwise null. */
     private volatile @Nullable String withoutSpace;
 
+    @SuppressWarnings("NullAway.Init") // Read only after a check has found too little space.
     private volatile Path fullestDirectory;
 
     private volatile DiskSpace space = DiskSpace.ENOUGH;

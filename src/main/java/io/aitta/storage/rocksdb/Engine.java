@@ -387,6 +387,7 @@ final class Engine {
      * Writes a batch of one row, as a probe. If an earlier write has failed, also flushes, to test whether the disk
      * works again, and clears the {@link #failure()} if it does.
      */
+    @SuppressWarnings("NonAtomicVolatileUpdate") // Only one thread calls this method.
     void writeProbe(WriteBatch probe) throws RocksDBException {
         write(probe);
         probeWrites++;
@@ -544,7 +545,6 @@ final class Engine {
                 flushOptions.close();
                 closeAll(natives);
             }
-            return null;
         });
     }
 

@@ -1,5 +1,7 @@
 package io.aitta.storage.rocksdb;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowBatch;
@@ -104,6 +106,7 @@ final class ExpiryIndex {
             return false;
         });
         synchronized (this) {
+            requireNonNull(seek, "no seek is in progress");
             lowerBounds[bucket] = earlier(first[0], seek.firstAdded);
             exact.set(bucket, !seek.hasDeletions);
             seek = null;

@@ -29,6 +29,7 @@ final class FileReadTimer {
     private long nanosAtStart;
     private long blocksAtStart;
 
+    @SuppressWarnings("NullAway.Init") // start sets levelAtStart for every timer that runs.
     private FileReadTimer(@Nullable Engine engine) {
         this.engine = engine;
     }
@@ -53,7 +54,7 @@ final class FileReadTimer {
 
     /** Stops the timer and reports the sample. Only the first call has an effect. */
     void stop() {
-        if (counters != null) {
+        if (engine != null && counters != null) {
             engine.db().setPerfLevel(levelAtStart);
             engine.latency()
                     .record(counters.getBlockReadTime() - nanosAtStart, counters.getBlockReadCount() - blocksAtStart);

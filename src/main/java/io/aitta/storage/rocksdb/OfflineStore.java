@@ -1,5 +1,7 @@
 package io.aitta.storage.rocksdb;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.TextFormat;
@@ -79,6 +81,11 @@ public final class OfflineStore {
 
         Counts(PartitionId partition) {
             this.partition = partition;
+        }
+
+        /** Only for the replicas in {@link OfflineStore#byFirstKey}. */
+        ApplyStateRecord validApplyState() {
+            return requireNonNull(applyState, "the replica has no valid apply state");
         }
     }
 
@@ -203,7 +210,7 @@ public final class OfflineStore {
             // Rows that belong to no replica are harmless: they are left from an unfinished snapshot transfer, and are
             // removed when the store is opened.
             var owner = byFirstKey.floorEntry(key);
-            if (owner != null && RowKeys.rowsOf(owner.getValue().applyState).contains(key)) {
+            if (owner != null && RowKeys.rowsOf(owner.getValue().validApplyState()).contains(key)) {
                 owner.getValue().bytes += key.length + row.length;
                 data(owner.getValue(), RowKeys.withoutDataId(key), row);
             }
@@ -236,7 +243,7 @@ public final class OfflineStore {
             var neighbor = byFirstKey.lowerEntry(rows.to());
             if (neighbor != null
                     && Arrays.compareUnsigned(
-                                    RowKeys.rowsOf(neighbor.getValue().applyState)
+                                    RowKeys.rowsOf(neighbor.getValue().validApplyState())
                                             .to(),
                                     rows.from())
                             > 0) {
@@ -260,6 +267,7 @@ public final class OfflineStore {
         }
     }
 
+    @SuppressWarnings("IgnoredPureGetter") // Some rows are parsed only to find out whether parsing fails.
     private void data(Counts replica, byte[] key, byte[] row) throws RocksDBException {
         byte kind = RowLayout.typeOf(key);
         var rest = RowLayout.keyIn(key);
@@ -279,7 +287,7 @@ public final class OfflineStore {
                 case RowLayout.SESSION -> StoredSession.parseFrom(row);
                 case RowLayout.EXPIRY -> ExpiryEntry.of(key);
                 case RowLayout.ORDERED -> {
-                    byte[] original = RowKeys.row(replica.applyState.getDataId(), RowLayout.value(rest));
+                    byte[] original = RowKeys.row(replica.validApplyState().getDataId(), RowLayout.value(rest));
                     if (!Arrays.equals(db.get(reading, original), row)) {
                         problem(replica.partition, where, "it differs from the key's value");
                     }
@@ -300,16 +308,16 @@ public final class OfflineStore {
         if (PackedRows.isPacked(value)) {
             packedRows(replica, where, value);
         }
-        if (Long.compareUnsigned(value.getVersion(), replica.applyState.getRevision()) > 0) {
+        if (Long.compareUnsigned(value.getVersion(), replica.validApplyState().getRevision()) > 0) {
             problem(
                     replica.partition,
                     where,
-                    "its version is " + value.getVersion() + ", and only " + replica.applyState.getRevision()
+                    "its version is " + value.getVersion() + ", and only " + replica.validApplyState().getRevision()
                             + " writes were applied");
         }
         if (Expiry.dueMillis(value) != 0) {
             var indexed =
-                    RowKeys.row(replica.applyState.getDataId(), new ExpiryEntry(Expiry.dueMillis(value), key).rowKey());
+                    RowKeys.row(replica.validApplyState().getDataId(), new ExpiryEntry(Expiry.dueMillis(value), key).rowKey());
             if (db.get(reading, indexed) == null) {
                 problem(
                         replica.partition,
@@ -325,7 +333,7 @@ public final class OfflineStore {
                 problem(replica.partition, where, "its packed rows are not in the order of their names");
             }
         } catch (IllegalArgumentException malformed) {
-            problem(replica.partition, where, malformed.getMessage());
+            problem(replica.partition, where, String.valueOf(malformed.getMessage()));
         }
     }
 

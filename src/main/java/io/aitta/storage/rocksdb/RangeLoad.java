@@ -52,6 +52,7 @@ final class RangeLoad {
      * @param collection the keys of the collection, beyond which the range is not extended
      * @param rowsAhead the most rows to read beyond the end of the visit; at least 1
      */
+    @SuppressWarnings("NullAway.Init") // visit sets from and to.
     RangeLoad(RocksRows stored, Range collection, int rowsAhead) {
         this.stored = stored;
         this.collection = collection;

@@ -117,7 +117,6 @@ final class RocksReplica implements ReplicaStore {
                     .setSlots(SlotRanges.encode(slots))
                     .setOrderedIndex(hasOrderedIndex)
                     .build());
-            return null;
         });
     }
 
@@ -125,10 +124,7 @@ final class RocksReplica implements ReplicaStore {
     public void apply(long index, long term, byte[] entry) {
         var effects = EffectsCodec.decode(entry);
         if (effects.hasSplit()) {
-            engine.guard().call("split a replica", () -> {
-                split(index, term, effects);
-                return null;
-            });
+            engine.guard().run("split a replica", () -> split(index, term, effects));
             return;
         }
         var written = RowLayout.rowsOf(effects, applyState());
@@ -137,7 +133,6 @@ final class RocksReplica implements ReplicaStore {
                     written,
                     ApplyStates.advance(nextApplyState(index, term), effects).build());
             expiry.written(written);
-            return null;
         });
     }
 
@@ -200,16 +195,12 @@ final class RocksReplica implements ReplicaStore {
             membership.voters().forEach(voter -> nodes.addVoters(voter.value()));
             membership.learners().forEach(learner -> nodes.addLearners(learner.value()));
             writeApplyState(nextApplyState(index, term).setMembership(nodes).build());
-            return null;
         });
     }
 
     @Override
     public void leave() {
-        withApplyLock("mark a replica as leaving", () -> {
-            writeApplyState(applyState().toBuilder().setLeaving(true).build());
-            return null;
-        });
+        withApplyLock("mark a replica as leaving", () -> writeApplyState(applyState().toBuilder().setLeaving(true).build()));
     }
 
     private void writeApplyState(ApplyStateRecord next) throws RocksDBException {
@@ -364,7 +355,7 @@ final class RocksReplica implements ReplicaStore {
      * rows in the same batch. Called inside the guard.
      */
     void switchTo(ApplyStateRecord next) throws RocksDBException {
-        withWriteLock(() -> {
+        withWriteLock(CloseGuard.withoutResult(() -> {
             var replaced = RowKeys.rowsOf(applyState());
             try (var batch = new WriteBatch()) {
                 batch.deleteRange(replaced.from(), replaced.to());
@@ -372,8 +363,7 @@ final class RocksReplica implements ReplicaStore {
             }
             expiry = new ExpiryIndex();
             store.reclaimAfterFlush(replaced);
-            return null;
-        });
+        }));
     }
 
     /** Deletes the replica's apply state and rows durably, and frees their space. Called inside the guard. */
@@ -424,15 +414,15 @@ final class RocksReplica implements ReplicaStore {
     }
 
     /** Like {@link #withReadLock}, but also excludes concurrent changes to the apply state. */
-    private <T> T withApplyLock(String doing, CloseGuard.Action<T> action) {
-        return withReadLock(doing, () -> {
+    private void withApplyLock(String doing, CloseGuard.Task task) {
+        withReadLock(doing, CloseGuard.withoutResult(() -> {
             applyLock.lock();
             try {
-                return action.run();
+                task.run();
             } finally {
                 applyLock.unlock();
             }
-        });
+        }));
     }
 
     private <T> T withOptimisticRead(String doing, CloseGuard.Action<T> action) {

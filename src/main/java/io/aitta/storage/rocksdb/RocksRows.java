@@ -90,7 +90,7 @@ final class RocksRows implements RowReader {
         return rows;
     }
 
-    private byte[] lookUp(byte[] key) throws RocksDBException {
+    private byte @Nullable [] lookUp(byte[] key) throws RocksDBException {
         var latency = engine.latency();
         if (latency.skipsLookup()) {
             throw new NotCached();
@@ -108,8 +108,11 @@ final class RocksRows implements RowReader {
     /**
      * Reads a row only from RocksDB's caches, or throws {@link NotCached}. It tries keyMayExist first, because a get
      * reports a cache miss by an exception, which costs several times as much as the lookup.
+     *
+     * @return null if there is no such row
      */
-    private byte[] getCached(byte[] stored) throws RocksDBException {
+    @SuppressWarnings("NullAway") // NullAway cannot see that fromCaches passes on the null of an absent row.
+    private byte @Nullable [] getCached(byte[] stored) throws RocksDBException {
         var found = new Holder<byte[]>();
         boolean mayExist = engine.db().keyMayExist(options, stored, found);
         if (mayExist && found.getValue() == null) {

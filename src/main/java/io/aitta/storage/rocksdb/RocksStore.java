@@ -132,10 +132,7 @@ public final class RocksStore implements Store {
     static RocksStore open(RowCache cache, Duration executionTime) {
         var store = new RocksStore(cache, executionTime);
         try {
-            store.engine.guard().call("be opened", () -> {
-                store.load();
-                return null;
-            });
+            store.engine.guard().run("be opened", () -> store.load());
             return store;
         } catch (RuntimeException e) {
             try {
@@ -258,7 +255,7 @@ public final class RocksStore implements Store {
 
     @Override
     public void flush() {
-        engine.guard().call("flush", () -> {
+        engine.guard().run("flush", () -> {
             var replaced = List.copyOf(replacedRows);
             cache.writeBack();
             engine.flush();
@@ -269,7 +266,6 @@ public final class RocksStore implements Store {
                     engine.reclaim(range);
                 }
             }
-            return null;
         });
     }
 
@@ -293,7 +289,7 @@ public final class RocksStore implements Store {
     }
 
     private void drop(PartitionId partition, RocksReplica existing) {
-        engine.guard().call("drop a replica", () -> {
+        engine.guard().run("drop a replica", () -> {
             try {
                 existing.drop();
             } finally {
@@ -301,7 +297,6 @@ public final class RocksStore implements Store {
                     replicas.remove(partition);
                 }
             }
-            return null;
         });
     }
 
@@ -317,22 +312,18 @@ public final class RocksStore implements Store {
      * @throws StoreException if it fails, or the store is closed
      */
     void tryWriting() {
-        engine.guard().call("be written to", () -> {
+        engine.guard().run("be written to", () -> {
             try (var probe = new WriteBatch()) {
                 probe.put(RowKeys.FORMAT, toBytes(FORMAT));
                 engine.writeProbe(probe);
             }
-            return null;
         });
     }
 
     /** See {@link Engine#sizeCompactionsFor}. */
     void sizeCompactionsFor(long storeBytes) {
         extraReserveBytes = CompactionSizing.extraReserveBytes(storeBytes);
-        engine.guard().call("adapt its compactions to its size", () -> {
-            engine.sizeCompactionsFor(storeBytes);
-            return null;
-        });
+        engine.guard().run("adapt its compactions to its size", () -> engine.sizeCompactionsFor(storeBytes));
     }
 
     /**
@@ -345,10 +336,9 @@ public final class RocksStore implements Store {
 
     /** Frees the space of deleted data now, in the background, instead of only after many further writes. */
     public void compact() {
-        engine.guard().call("reclaim space", () -> {
+        engine.guard().run("reclaim space", () -> {
             cache.writeBack();
             engine.compact();
-            return null;
         });
     }
 

@@ -91,10 +91,10 @@ final class RocksView implements ReplicaStore.View {
                 var row = wanted.test(key) ? snapshot.value() : null;
                 readBytes += row == null ? snapshot.valueLength() : row.length;
                 var stored = row == null ? null : Rows.parse(StoredValue.parser(), row);
-                var value = row == null ? null : Value.of(keysOnly ? Chunks.withoutBytes(stored) : stored);
-                if (value == null || Expiry.isExpired(stored, nowMillis)) {
+                if (stored == null || Expiry.isExpired(stored, nowMillis)) {
                     skipped++;
                 } else {
+                    var value = Value.of(keysOnly ? Chunks.withoutBytes(stored) : stored);
                     if (!keysOnly && Chunks.isChunked(stored)) {
                         value = assembled(key, stored);
                         readBytes += value.bytes().length;
@@ -150,7 +150,7 @@ final class RocksView implements ReplicaStore.View {
                         .forEach((name, value) -> rows.add(new ReplicaStore.Row(
                                 key, name, new Value(value.toByteArray(), 0, 0, 0, stored.getType()))));
             } catch (IllegalArgumentException malformed) {
-                throw StoreException.corrupt(malformed.getMessage());
+                throw StoreException.corrupt(String.valueOf(malformed.getMessage()));
             }
         }
         rows.add(new ReplicaStore.Row(key, Value.of(stored)));

@@ -69,10 +69,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     @Override
     public void write(ReplicaStore.Chunk chunk) {
         var rows = Rows.rowsIn(chunk);
-        engine.guard().call("write a part of a snapshot", () -> {
-            write(rows, chunk.rows().length, chunk.isLast());
-            return null;
-        });
+        engine.guard().run("write a part of a snapshot", () -> write(rows, chunk.rows().length, chunk.isLast()));
     }
 
     private synchronized void write(List<SnapshotRow> rows, int chunkBytes, boolean isLast) throws RocksDBException {
@@ -145,19 +142,18 @@ final class StagedSnapshot implements ReplicaStore.Staging {
                 .setDataId(dataId)
                 // The source may have started removing its replica.
                 .clearLeaving();
-        engine.guard().call("install a snapshot", () -> {
+        engine.guard().run("install a snapshot", () -> {
             synchronized (this) {
                 require(State.COMPLETE, "the last chunk of the snapshot has not been written yet");
                 replica.switchTo(next.build());
                 state = State.OVER;
             }
-            return null;
         });
     }
 
     @Override
     public void discard() {
-        engine.guard().call("discard a snapshot", () -> {
+        engine.guard().run("discard a snapshot", () -> {
             synchronized (this) {
                 if (state != State.OVER) {
                     state = State.OVER;
@@ -165,7 +161,6 @@ final class StagedSnapshot implements ReplicaStore.Staging {
                     removeRows();
                 }
             }
-            return null;
         });
     }
 

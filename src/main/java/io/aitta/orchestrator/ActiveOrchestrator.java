@@ -1,5 +1,7 @@
 package io.aitta.orchestrator;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
@@ -350,7 +352,7 @@ final class ActiveOrchestrator extends Phase {
         if (result instanceof Resolved.Undecided) {
             return;
         }
-        Work settled = work;
+        Work settled = requireNonNull(work, "no change is being written");
         boolean hadResponded = hasResponded;
         work = null;
         if (result instanceof Resolved.Committed committed) {

@@ -18,10 +18,12 @@ final class ChangeWriter {
     private static final Resolved UNDECIDED = new Resolved.Undecided();
     private static final String NO_RESPONSE = "_meta has not responded yet";
 
+    /** @param after the topology that results from the change */
+    private record Pending(EpochRecord change, Topology after) {}
+
     private final SharedState shared;
-    // The change that is being written, and the topology that results from it. Both are null if there is none.
-    private @Nullable EpochRecord change;
-    private @Nullable Topology after;
+    // The change that is being written; null if there is none.
+    private @Nullable Pending pending;
     // Whether a write of this change has had an unknown outcome, so that the change may have taken effect.
     private boolean isUndecided;
     // The rejection of the last write; null while a write or a look-up is running.
@@ -40,12 +42,11 @@ final class ChangeWriter {
 
     /** @param after the topology with the change */
     void begin(EpochRecord change, Topology after) {
-        this.change = change;
-        this.after = after;
+        pending = new Pending(change, after);
         isUndecided = false;
         isAborted = false;
         obstacle = NO_RESPONSE;
-        write();
+        write(pending);
     }
 
     /**
@@ -69,11 +70,11 @@ final class ChangeWriter {
      * change is being written.
      */
     Resolved onWritten(Written written) {
-        if (change == null) {
+        if (pending == null) {
             return UNDECIDED;
         }
         if (written instanceof Written.Done) {
-            var committed = new Resolved.Committed(change, after, new RecentRequests());
+            var committed = new Resolved.Committed(pending.change(), pending.after(), new RecentRequests());
             end();
             return committed;
         }
@@ -91,13 +92,13 @@ final class ChangeWriter {
             isUndecided = true;
             obstacle = unknown.message();
         }
-        shared.pipeToSelf(shared.meta.resolve(change), OrchestratorMessage.ResolveFinished::new);
+        shared.pipeToSelf(shared.meta.resolve(pending.change()), OrchestratorMessage.ResolveFinished::new);
         return UNDECIDED;
     }
 
     /** Handles the result of looking for the change in {@code _meta}. Returns the same as {@link #onWritten}. */
     Resolved onResolved(Resolved resolved) {
-        if (change == null) {
+        if (pending == null) {
             return UNDECIDED;
         }
         if (resolved instanceof Resolved.Undecided) {
@@ -114,9 +115,9 @@ final class ChangeWriter {
      * @return false if the change was not written and the writer has stopped. The caller then decides the change again
      */
     boolean retry() {
-        if (change == null || mayHaveHappened()) {
-            if (change != null) {
-                write();
+        if (pending == null || mayHaveHappened()) {
+            if (pending != null) {
+                write(pending);
             }
             return true;
         }
@@ -129,13 +130,12 @@ final class ChangeWriter {
     }
 
     private void end() {
-        change = null;
-        after = null;
+        pending = null;
         shared.timers.cancel(new OrchestratorMessage.RetryNow());
     }
 
-    private void write() {
+    private void write(Pending next) {
         rejection = null;
-        shared.pipeToSelf(shared.meta.append(change, after), OrchestratorMessage.WriteFinished::new);
+        shared.pipeToSelf(shared.meta.append(next.change(), next.after()), OrchestratorMessage.WriteFinished::new);
     }
 }

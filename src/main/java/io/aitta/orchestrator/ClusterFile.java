@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,6 +37,7 @@ public final class ClusterFile {
     private static final Logger log = LoggerFactory.getLogger(ClusterFile.class);
     private static final int VERSION = 1;
 
+    private final Path dataDir;
     private final Path clusterFile;
     private final Path topologyFile;
     private final Path oldAddressesFile;
@@ -43,6 +45,7 @@ public final class ClusterFile {
 
     /** @param dataDir the node's data directory, which must exist */
     public ClusterFile(Path dataDir) {
+        this.dataDir = dataDir;
         clusterFile = dataDir.resolve("cluster.bin");
         topologyFile = dataDir.resolve("topology.bin");
         oldAddressesFile = dataDir.resolve("old-addresses.bin");
@@ -102,7 +105,7 @@ public final class ClusterFile {
             cacheTopology(successor);
             try {
                 Files.delete(successorFile);
-                DurableFile.syncDirectory(successorFile.getParent());
+                DurableFile.syncDirectory(dataDir);
             } catch (IOException e) {
                 throw new UncheckedIOException("cannot delete " + successorFile + ": " + e.getMessage(), e);
             }
@@ -114,7 +117,7 @@ public final class ClusterFile {
         try {
             Files.deleteIfExists(topologyFile);
             Files.deleteIfExists(clusterFile);
-            DurableFile.syncDirectory(clusterFile.getParent());
+            DurableFile.syncDirectory(dataDir);
         } catch (IOException e) {
             throw new UncheckedIOException("cannot delete " + clusterFile + ": " + e.getMessage(), e);
         }
@@ -134,7 +137,7 @@ public final class ClusterFile {
         try {
             // Raise the version file before writing the topology, so that no older release starts on a topology that it
             // cannot use.
-            ClusterVersionFile.raise(topologyFile.getParent(), topology.clusterVersion());
+            ClusterVersionFile.raise(dataDir, topology.clusterVersion());
         } catch (IOException e) {
             throw new UncheckedIOException(
                     "cannot write the cluster version beside " + topologyFile + ": " + e.getMessage(), e);
@@ -201,7 +204,7 @@ public final class ClusterFile {
         return Optional.of(record);
     }
 
-    private static IllegalStateException corrupt(Path file, String how) {
+    private static IllegalStateException corrupt(Path file, @Nullable String how) {
         return new IllegalStateException(file + " is corrupt (" + how + "). Restore this file from a copy if you can. "
                 + DataDirectory.RECOVERY_ADVICE);
     }

@@ -1,5 +1,7 @@
 package io.aitta.orchestrator;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
@@ -372,14 +374,16 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         probing.remove(probed.address());
         if (probed.failure() != null) {
             log().warn("The port {} cannot be probed", probed.address(), probed.failure());
-        } else if (!isOver && probed.result().cannotReachUs() && search.seeds().contains(probed.address())) {
+            return this;
+        }
+        var result = requireNonNull(probed.result());
+        if (!isOver && result.cannotReachUs() && search.seeds().contains(probed.address())) {
             // The same check at startup missed this seed, because its name did not resolve yet.
             isOver = true;
             listener.unreachableFrom(probed.address());
         } else {
-            election.probed(probed.address(), probed.result().port());
-            if (probed.result().port() == SeedElection.Port.OPEN
-                    && formerAddresses().contains(probed.address())) {
+            election.probed(probed.address(), result.port());
+            if (result.port() == SeedElection.Port.OPEN && formerAddresses().contains(probed.address())) {
                 tell(probed.address(), survivorAddresses().contains(probed.address()));
             }
         }

@@ -1,5 +1,7 @@
 package io.aitta.orchestrator;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth;
 import io.aitta.health.ClusterHealth.NodeState;
@@ -114,7 +116,7 @@ public final class Downing extends AbstractBehavior<Object> {
         }
         boolean isBlocking = isAnythingBlockedBy(lost);
         for (var member : lost) {
-            long millis = ticksLost.get(suspects.get(member)) * TICK.toMillis();
+            long millis = requireNonNull(ticksLost.get(suspects.get(member))) * TICK.toMillis();
             DowningRule.reasonToRemove(signOf(member), millis, isBlocking, removeAfterMillis)
                     .ifPresent(reason -> {
                         getContext().getLog().warn("{} is marked as down, because {}", member.address(), reason);

@@ -33,7 +33,7 @@ final class LoadingOrchestrator extends Phase {
     private static final String FIRST_TABLE = "default";
 
     private KnownCluster cluster;
-    // The first topology, while it is being written; otherwise null.
+    // The first topology; null until this orchestrator begins to write it.
     private @Nullable Topology initial;
     private String obstacle = "the topology is being read";
 
@@ -193,6 +193,10 @@ final class LoadingOrchestrator extends Phase {
     }
 
     private Behavior<OrchestratorMessage> onWritten(Written written) {
+        if (initial == null) {
+            // The write began before this actor was restarted.
+            return this;
+        }
         if (written instanceof Written.Done) {
             return new ActiveOrchestrator(shared, initial, new RecentRequests());
         }

@@ -1,5 +1,7 @@
 package io.aitta.orchestrator;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -101,7 +103,7 @@ public final class OrchestratorClient {
                 system.scheduler());
         return reply.handle((response, failure) -> {
                     waitingCommands.decrementAndGet();
-                    repeating.get().cancel();
+                    requireNonNull(repeating.get()).cancel();
                     return failure == null
                             ? response
                             : new OrchestratorReply.Unknown(

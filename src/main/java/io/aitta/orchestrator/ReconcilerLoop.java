@@ -1,5 +1,7 @@
 package io.aitta.orchestrator;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.Orchestrator.SharedState;
@@ -204,10 +206,14 @@ final class ReconcilerLoop {
 
     /** The time until the next decision, in nanoseconds; {@link Long#MAX_VALUE} if none is scheduled. */
     private long nanosToDecision(long now) {
-        if (isDeciding || !hasNewInput && (last == null || last.wakeAtNanos() == Long.MAX_VALUE)) {
+        if (isDeciding) {
             return Long.MAX_VALUE;
         }
-        return Math.max(0, (hasNewInput ? notBeforeNanos : last.wakeAtNanos()) - now);
+        if (hasNewInput) {
+            return Math.max(0, notBeforeNanos - now);
+        }
+        long wakeAtNanos = last == null ? Long.MAX_VALUE : last.wakeAtNanos();
+        return wakeAtNanos == Long.MAX_VALUE ? Long.MAX_VALUE : Math.max(0, wakeAtNanos - now);
     }
 
     private void schedule() {
@@ -276,7 +282,7 @@ final class ReconcilerLoop {
         }
         // Limit planning to half of a thread's time, even if plans are large or the topology changes often.
         notBeforeNanos = now + (now - begunNanos);
-        last = reconciled.actions();
+        last = requireNonNull(reconciled.actions());
         lastEpoch = decidingEpoch;
         reports.keySet().retainAll(last.watch());
         unreported.retainAll(last.watch());
@@ -301,7 +307,7 @@ final class ReconcilerLoop {
             asked.put(node, about);
             var steps = commands.remove(node);
             if (steps == null) {
-                askForReports(node);
+                askForReports(node, about);
             } else {
                 context.pipeToSelf(
                         shared.agents.perform(
@@ -348,21 +354,26 @@ final class ReconcilerLoop {
     }
 
     void onPerformed(NodeId node, List<Declined> declined) {
+        Set<PartitionId> about = asked.get(node);
+        if (about == null) {
+            // The request was sent before the orchestrator's actor was restarted.
+            return;
+        }
         declined.forEach(rejection ->
                 context.getLog().debug("Node {} has not done {}: {}", node, rejection.command(), rejection.message()));
-        askForReports(node);
+        askForReports(node, about);
         long next = System.nanoTime() + ASK_AFTER_COMMANDS_NANOS;
         askAgainNanos.put(node, next);
         commandAgainNanos.put(node, next);
     }
 
-    private void askForReports(NodeId node) {
+    private void askForReports(NodeId node, Set<PartitionId> about) {
         long now = System.nanoTime();
         askAgainNanos.put(node, now + ASK_NANOS);
         var timeout = timeoutOf(node);
         context.pipeToSelf(
                 shared.agents
-                        .reports(node, asked.get(node), timeout.next())
+                        .reports(node, about, timeout.next())
                         .whenComplete((found, failure) -> timeout.completed(System.nanoTime() - now)),
                 (found, failure) -> new OrchestratorMessage.Reported(node, failure == null ? found : List.of()));
     }
@@ -373,6 +384,10 @@ final class ReconcilerLoop {
 
     void onReported(NodeId node, List<PartitionReport> found) {
         Set<PartitionId> about = asked.remove(node);
+        if (about == null) {
+            // The request was sent before the orchestrator's actor was restarted.
+            return;
+        }
         for (PartitionId id : about) {
             PartitionReport old = reports.get(id);
             if (old == null || old.primary().equals(node)) {

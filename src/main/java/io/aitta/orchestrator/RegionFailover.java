@@ -1,5 +1,7 @@
 package io.aitta.orchestrator;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.NodeId;
@@ -194,7 +196,7 @@ public record RegionFailover(
         var ends = new TreeMap<NodeId, Map<PartitionId, ReplicaEnd>>();
         survivors.forEach(node -> ends.put(
                 node,
-                holdings.get(node).replicas().stream()
+                requireNonNull(holdings.get(node)).replicas().stream()
                         .collect(Collectors.toMap(Held::partition, Held::end, (earlier, later) -> later))));
         Set<String> contacts = last.nodes().stream()
                 .map(node -> node.message().getClusterEndpoint())

@@ -1,5 +1,7 @@
 package io.aitta.orchestrator;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
@@ -186,7 +188,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
     /** Writes {@link #learned} to disk. Writes are serialized, so that an older record never overwrites a newer one. */
     private void write() {
         isWriting = true;
-        KnownCluster cluster = learned;
+        KnownCluster cluster = requireNonNull(learned);
         var blocking = getContext().getSystem().dispatchers().lookup(DispatcherSelector.blocking());
         getContext()
                 .pipeToSelf(
@@ -213,9 +215,9 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
      * are corrupt or belong to another cluster.
      */
     private Behavior<RegistrarMessage> cannotRemember(Throwable thrown) {
-        Throwable failure = thrown instanceof CompletionException ? thrown.getCause() : thrown;
+        Throwable failure = thrown instanceof CompletionException && thrown.getCause() != null ? thrown.getCause() : thrown;
         if (!(failure instanceof UncheckedIOException)) {
-            return rejected("CANNOT_REMEMBER", failure.getMessage());
+            return rejected("CANNOT_REMEMBER", String.valueOf(failure.getMessage()));
         }
         getContext().getLog().warn("{}; trying again", failure.getMessage());
         timers.startSingleTimer(new RegistrarMessage.RememberAgain(), WRITE_RETRY);

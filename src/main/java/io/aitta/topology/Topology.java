@@ -276,7 +276,7 @@ public final class Topology {
     }
 
     public boolean maySplit(PartitionInfo partition) {
-        TableInfo table = table(partition.id().table()).orElseThrow();
+        TableInfo table = tableOf(partition);
         return table.isSharded()
                 && Halving.buckets(partition.slots()) > 1
                 && partition.term().isNewerThan(Term.ZERO)
@@ -297,24 +297,28 @@ public final class Topology {
     /** Whether all replicas of the partition are on nodes that are {@link NodeInfo#lost}. */
     public boolean hasLostAllReplicas(PartitionInfo partition) {
         return partition.replicas().stream()
-                .allMatch(replica -> nodes.get(replica.node()).lost());
+                .allMatch(replica -> node(replica.node()).orElseThrow().lost());
     }
 
     /** @param node one of {@link #nodes} */
     public String zoneOf(NodeId node) {
-        return nodes.get(node).zone();
+        return node(node).orElseThrow().zone();
     }
 
     /** {@link TableInfo#electionRank} for the voters of a partition. */
     public ToIntFunction<NodeId> electionRank(PartitionInfo partition) {
-        return tables.get(partition.id().table()).electionRank(partition.voters(), this::zoneOf);
+        return tableOf(partition).electionRank(partition.voters(), this::zoneOf);
     }
 
     /** The node that should be primary if it is healthy: the first voter among those with the best {@link #electionRank}. */
     public NodeId preferredPrimaryOf(PartitionInfo partition) {
-        return tables.get(partition.id().table()).voterZones().isEmpty()
+        return tableOf(partition).voterZones().isEmpty()
                 ? partition.preferredPrimary()
                 : Collections.min(partition.voters(), Comparator.comparingInt(electionRank(partition)));
+    }
+
+    private TableInfo tableOf(PartitionInfo partition) {
+        return table(partition.id().table()).orElseThrow();
     }
 
     public int partitionCount() {

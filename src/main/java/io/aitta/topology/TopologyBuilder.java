@@ -1,5 +1,7 @@
 package io.aitta.topology;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -70,7 +72,7 @@ public final class TopologyBuilder {
      * stays in the topology.
      */
     public TopologyBuilder removeDirectoryOf(NodeId id) {
-        String incarnation = nodes.get(id).incarnation();
+        String incarnation = requireNonNull(nodes.get(id)).incarnation();
         if (!base.isRemoved(incarnation)) {
             removed.add(RemovedNodeRecord.newBuilder()
                     .setNode(id.value())
@@ -146,28 +148,33 @@ public final class TopologyBuilder {
 
     /** Changes an existing partition. */
     public TopologyBuilder update(PartitionId id, UnaryOperator<PartitionInfo> change) {
-        List<PartitionInfo> ofTable = partitions.get(id.table());
+        List<PartitionInfo> ofTable = siblingsOf(id);
         ofTable.set(id.partition(), change.apply(ofTable.get(id.partition())));
         return this;
     }
 
     /** Gives the upper half of a partition's slots to a new partition, and returns the new partition. */
     public PartitionInfo split(PartitionId id) {
-        SlotRange slots = partitions.get(id.table()).get(id.partition()).slots();
+        SlotRange slots = siblingsOf(id).get(id.partition()).slots();
         return split(id, Halving.upperHalf(slots).first());
     }
 
     /** Gives a partition's slots from {@code firstSlot} on to a new partition, and returns the new partition. */
     public PartitionInfo split(PartitionId id, int firstSlot) {
-        List<PartitionInfo> ofTable = partitions.get(id.table());
+        List<PartitionInfo> ofTable = siblingsOf(id);
         PartitionInfo parent = ofTable.get(id.partition());
         PartitionInfo child = parent.child(
                 ofTable.size(), new SlotRange(firstSlot, parent.slots().last()));
         ofTable.set(
                 id.partition(), parent.withSlots(new SlotRange(parent.slots().first(), firstSlot - 1)));
         ofTable.add(child);
-        put(tables.get(id.table()).afterSplit());
+        put(requireNonNull(tables.get(id.table())).afterSplit());
         return child;
+    }
+
+    /** The modifiable list of all partitions of an existing partition's table. */
+    private List<PartitionInfo> siblingsOf(PartitionId id) {
+        return requireNonNull(partitions.get(id.table()), "the table does not exist");
     }
 
     public long nextMoveId() {

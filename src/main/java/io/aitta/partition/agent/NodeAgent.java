@@ -386,7 +386,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         var status = replica == null ? null : replica.status().orElse(null);
         var report = ReplicaReport.newBuilder();
         var state = report.getStateBuilder().setKnown(true).setFailed(status == null);
-        if (status == null) {
+        if (replica == null || status == null) {
             return report.build();
         }
         replica.snapshotProgress().ifPresent(snapshot -> report.setReceivedBytes(snapshot.fetched())

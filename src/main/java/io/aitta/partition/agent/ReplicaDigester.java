@@ -1,5 +1,7 @@
 package io.aitta.partition.agent;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.partition.agent.Digest.State;
@@ -176,7 +178,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         try {
             return new Taken(key, replica.store().view());
         } catch (StoreException failure) {
-            return new NotTaken(key, failure.getMessage());
+            return new NotTaken(key, String.valueOf(failure.getMessage()));
         }
     }
 
@@ -228,15 +230,16 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     }
 
     private boolean read(Run run) {
+        var snapshot = requireNonNull(run.snapshot);
         try {
-            if (run.snapshot.readInto(run.digest, BYTES_AT_ONCE)) {
+            if (snapshot.readInto(run.digest, BYTES_AT_ONCE)) {
                 return true;
             }
-            var content = run.digest.of(run.snapshot.applyState());
+            var content = run.digest.of(snapshot.applyState());
             end(run, new Digest(State.DONE, run.now.index(), run.now.term(), content, ""));
         } catch (StoreException failure) {
             getContext().getLog().warn("Reading {} to compare it failed", run.key.partition(), failure);
-            end(run, Digest.failed(failure.getMessage()));
+            end(run, Digest.failed(String.valueOf(failure.getMessage())));
         }
         return false;
     }

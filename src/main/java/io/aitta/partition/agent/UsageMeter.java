@@ -1,5 +1,7 @@
 package io.aitta.partition.agent;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Maps;
 import com.sun.management.OperatingSystemMXBean;
 import io.aitta.common.NodeId;
@@ -106,7 +108,7 @@ public final class UsageMeter {
                 .limit(MAX_PRIMARIES)
                 .collect(Collectors.toMap(
                         replica -> replica.id().toString(),
-                        replica -> primary(replica, owned.get(replica), size.applyAsLong(replica))));
+                        replica -> primary(replica, requireNonNull(owned.get(replica)), size.applyAsLong(replica))));
     }
 
     private PrimaryUsage primary(LocalReplica replica, SlotRange slots, long bytes) {

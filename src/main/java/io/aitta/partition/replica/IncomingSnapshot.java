@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.snapshot.SnapshotFetcher;
@@ -98,15 +100,19 @@ final class IncomingSnapshot {
      * @return the snapshot's index
      */
     LogIndex install() {
-        var applyState = snapshot.applyState();
+        var applyState = completeSnapshot().applyState();
         local.applying = applyState.getAppliedIndex();
-        snapshot.staging().install(applyState);
+        completeSnapshot().staging().install(applyState);
         snapshot = null;
         return new LogIndex(applyState.getAppliedIndex());
     }
 
     void discard() {
-        snapshot.staging().discard();
+        completeSnapshot().staging().discard();
         snapshot = null;
+    }
+
+    private SnapshotFetcher.Snapshot completeSnapshot() {
+        return requireNonNull(snapshot, "no snapshot waits to be installed");
     }
 }

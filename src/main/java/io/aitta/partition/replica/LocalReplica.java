@@ -129,6 +129,8 @@ public final class LocalReplica {
      */
     volatile Map<NodeId, LogIndex> laggingPeers = Map.of();
 
+    /** Set by {@link Replica} before the node lists this replica, and again when the log is restarted. */
+    @SuppressWarnings("NullAway.Init")
     volatile ActorRef<ReplicaLog.Command> log;
     /** The Raft status after the last step. Null while the binlog is being replayed, or after the binlog has failed. */
     private volatile @Nullable Status status;
@@ -608,12 +610,12 @@ public final class LocalReplica {
             }
         }
         var before = status;
-        if (!isLeased(before) || isAboutToApply(level, before)) {
+        if (before == null || !isLeased(before) || isAboutToApply(level, before)) {
             return Optional.empty();
         }
         BooleanSupplier isStillLeased = () -> {
             var after = status;
-            return isLeased(after) && after.term().equals(before.term());
+            return after != null && isLeased(after) && after.term().equals(before.term());
         };
         return new Permission(true, isStillLeased).read(reading, otherwise);
     }

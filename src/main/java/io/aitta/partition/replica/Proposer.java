@@ -111,19 +111,19 @@ class Proposer {
      */
     Proposal evaluate(List<Replica.Write> writes, int mostOperations, Status status) {
         long beginNanos = System.nanoTime();
-        evaluatorFor(status)
-                .rejectGrowth(
-                        local.id().equals(PartitionId.META)
-                                ? Optional.empty()
-                                : local.disks.growthRejection(status.membership()));
+        var current = evaluatorFor(status);
+        current.rejectGrowth(
+                local.id().equals(PartitionId.META)
+                        ? Optional.empty()
+                        : local.disks.growthRejection(status.membership()));
         var batches = new ArrayList<Replica.Write>(writes.size());
-        writes.stream().filter(write -> !park(write)).forEach(batches::add);
-        if (batches.isEmpty() && !evaluator.hasNews()) {
+        writes.stream().filter(write -> !park(write, current)).forEach(batches::add);
+        if (batches.isEmpty() && !current.hasNews()) {
             return new Proposal(null, List.of(), List.of(), 0);
         }
         var requests = Lists.transform(
                 batches, write -> new Evaluator.Request(write.stamp(), write.operations(), write.tags()));
-        var result = evaluator.evaluateAtMicros(requests, local.nowMicros(), batchBytes, mostOperations);
+        var result = current.evaluateAtMicros(requests, local.nowMicros(), batchBytes, mostOperations);
         result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
 
         var evaluated = new ArrayList<Evaluated>();
@@ -145,7 +145,7 @@ class Proposer {
         result.deliveries()
                 .forEach((lane, outcome) ->
                         evaluated.add(new Evaluated(polls.remove(lane).write(), local.nowNanos(), List.of(outcome))));
-        polls.keySet().removeIf(lane -> !evaluator.hasLane(lane));
+        polls.keySet().removeIf(lane -> !current.hasLane(lane));
         local.load().evaluated(operations, beginNanos, System.nanoTime());
         return new Proposal(result.entry(), evaluated, rest, result.expiredKeys());
     }
@@ -154,12 +154,12 @@ class Proposer {
      * Parks a write in {@link #polls} if it is a poll, and returns whether it was. The poll replaces the earlier poll
      * of its lane, which has timed out.
      */
-    private boolean park(Replica.Write write) {
+    private boolean park(Replica.Write write, Evaluator current) {
         var poll = write.stamp() != null
                 ? null
                 : Operations.pollOf(write.operations().get(0)).orElse(null);
         if (poll != null) {
-            evaluator.poll(poll, local.nowMillis());
+            current.poll(poll, local.nowMillis());
             polls.put(poll.getLane(), new Poll(new NodeId(poll.getNode()), write));
         }
         return poll != null;

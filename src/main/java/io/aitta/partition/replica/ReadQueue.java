@@ -217,10 +217,10 @@ final class ReadQueue {
         try {
             return serve.getAsBoolean();
         } catch (WrongPartition wrong) {
-            read.reject(ErrorReason.WRONG_PARTITION, wrong.getMessage());
+            read.reject(ErrorReason.WRONG_PARTITION, String.valueOf(wrong.getMessage()));
             return true;
         } catch (WorkMemory.Exhausted busy) {
-            read.reject(ErrorReason.OVERLOADED, busy.getMessage());
+            read.reject(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);
             return true;
         } catch (StoreException failure) {
             var rejection = local.unreadable(failure);

@@ -178,12 +178,16 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     private Phase phase = Phase.RECOVERING;
 
-    // These are null while RECOVERING.
-    private @Nullable RaftNode raft;
+    // These two are set when RECOVERING ends. The commands that use them are stashed until then.
+    @SuppressWarnings("NullAway.Init")
+    private RaftNode raft;
+
+    @SuppressWarnings("NullAway.Init")
     private StatusPublisher publisher;
 
-    /** Reads entries from the journal; null until the binlog has been replayed. */
-    private @Nullable BinlogHistory history;
+    /** Reads entries from the journal; set when the binlog has been replayed, before the first command. */
+    @SuppressWarnings("NullAway.Init")
+    private BinlogHistory history;
 
     private long timerAt = Long.MAX_VALUE;
 

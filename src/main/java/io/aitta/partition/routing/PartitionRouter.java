@@ -1,5 +1,7 @@
 package io.aitta.partition.routing;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -102,8 +104,9 @@ public final class PartitionRouter implements PartitionAccess {
      * Whether a sweep is scheduled and has not begun yet. Initially true, because the actor schedules one at its start.
      */
     private final AtomicBoolean isSweepScheduled = new AtomicBoolean(true);
-    /** The router's actor, to which replicas send their responses. Null until {@link #setResponseHandler} is called. */
-    private volatile Requester.@Nullable Local responses;
+    /** The router's actor, to which replicas send their responses. Set by {@link #setResponseHandler}. */
+    @SuppressWarnings("NullAway.Init")
+    private volatile Requester.Local responses;
 
     public PartitionRouter(
             NodeId self,
@@ -276,9 +279,9 @@ public final class PartitionRouter implements PartitionAccess {
                 isCold = true;
             } catch (WrongPartition wrong) {
                 return CompletableFuture.completedFuture(
-                        new Rejection(ErrorReason.WRONG_PARTITION, wrong.getMessage()));
+                        new Rejection(ErrorReason.WRONG_PARTITION, String.valueOf(wrong.getMessage())));
             } catch (WorkMemory.Exhausted busy) {
-                return CompletableFuture.completedFuture(new Rejection(ErrorReason.OVERLOADED, busy.getMessage()));
+                return CompletableFuture.completedFuture(new Rejection(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE));
             } catch (StoreException failure) {
                 log.warn("A read of {} failed", partition, failure);
                 return CompletableFuture.completedFuture(local.unreadable(failure));
@@ -491,7 +494,7 @@ public final class PartitionRouter implements PartitionAccess {
                 if (result.freshIndex() > 0) {
                     offerEvidence(read, result.freshIndex());
                 }
-                pages.execute(() -> onBulkReply(read, result.reply(), read.sentTo));
+                pages.execute(() -> onBulkReply(read, result.reply(), requireNonNull(read.sentTo)));
             }
 
         } else if (response instanceof Replica.Loaded loaded) {

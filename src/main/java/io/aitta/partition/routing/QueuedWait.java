@@ -1,5 +1,7 @@
 package io.aitta.partition.routing;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -194,7 +196,7 @@ final class QueuedWait extends QueuedWrite {
     /** Returns a registration or a cancellation, and enters the matching state. Called each time it joins a batch. */
     @Override
     byte[] encode() {
-        var wait = home.identity().setWaiter(id).setSince(since);
+        var wait = requireNonNull(home, "the waiter is not bound").identity().setWaiter(id).setSince(since);
         state = mustCancel() ? State.CANCELING : State.REGISTERING;
         acknowledgesBelow = wait.getDeliveredBelow();
         return state == State.CANCELING

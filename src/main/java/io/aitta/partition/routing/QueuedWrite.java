@@ -1,5 +1,7 @@
 package io.aitta.partition.routing;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.SlotRanges;
@@ -102,9 +104,11 @@ class QueuedWrite {
 
     /** The operation to send. */
     byte[] encode() {
-        return write.isDivisible()
-                ? Operations.with(write.operation(), Operation.newBuilder().setSlots(SlotRanges.encode(write.slots())))
-                : write.operation();
+        if (!write.isDivisible()) {
+            return write.operation();
+        }
+        var slots = SlotRanges.encode(requireNonNull(write.slots()));
+        return Operations.with(write.operation(), Operation.newBuilder().setSlots(slots));
     }
 
     /** Whether this write still has to reach the primary. If not, the lane drops it. */

@@ -1,5 +1,7 @@
 package io.aitta.partition.routing;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.common.round.Round;
@@ -34,6 +36,7 @@ final class TableLanes {
     /** The lanes that may have something to send at the end of the round. */
     private final Set<Lane> ready = new LinkedHashSet<>();
 
+    @SuppressWarnings("UnnecessaryLambda") // Round.atEnd recognizes a repeated action by its identity.
     private final Runnable flush = () -> Round.run(() -> change(this::send));
 
     private boolean isClosed;
@@ -124,11 +127,12 @@ final class TableLanes {
             return;
         }
         var lane = owners.floorEntry(slots.first()).getValue();
-        if (lane.slots.contains(slots)) {
+        var owned = requireNonNull(lane.slots);
+        if (owned.contains(slots)) {
             lane.add(write);
         } else if (write.write.isDivisible()) {
-            add(write.part(new SlotRange(slots.first(), lane.slots.last())));
-            add(write.part(new SlotRange(lane.slots.last() + 1, slots.last())));
+            add(write.part(new SlotRange(slots.first(), owned.last())));
+            add(write.part(new SlotRange(owned.last() + 1, slots.last())));
         } else {
             String message =
                     "the table '" + first.table() + "' is sharded now, so the keys of an atomic request need one"

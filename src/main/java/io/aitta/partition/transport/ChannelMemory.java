@@ -56,7 +56,7 @@ final class ChannelMemory {
 
     /** The memory of the messages that are being received, in bytes. */
     long incomingBytes() {
-        return maxIncomingBytes - incomingBytes.availablePermits();
+        return (long) maxIncomingBytes - incomingBytes.availablePermits();
     }
 
     /** Charges a message before it is read. Returns false if the memory has not become free in time. */

@@ -54,7 +54,7 @@ final class DataConnection {
 
     private record Queued(DataMessage message, boolean isOffered, long sinceNanos) {
         long bytes() {
-            return message.getSerializedSize() + OVERHEAD_BYTES;
+            return (long) message.getSerializedSize() + OVERHEAD_BYTES;
         }
     }
 

@@ -1,5 +1,7 @@
 package io.aitta.partition.transport;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.health.HealthMonitor;
 import io.aitta.partition.transport.PeerFrames.Type;
@@ -116,7 +118,7 @@ final class OutboundConnection {
     void reopenIfOlderThan(long ageMillis) {
         var current = socket;
         Long since = openSinceNanos;
-        if (since != null && System.nanoTime() - since >= TimeUnit.MILLISECONDS.toNanos(ageMillis)) {
+        if (current != null && since != null && System.nanoTime() - since >= TimeUnit.MILLISECONDS.toNanos(ageMillis)) {
             // Close the underlying socket, because closing a TLS socket would block on the writer thread.
             PeerConnections.close(current);
             sendHeartbeat();
@@ -202,7 +204,7 @@ final class OutboundConnection {
             if (next == HEARTBEAT) {
                 heartbeatAt = System.nanoTime();
             } else if (next != null) {
-                PeerFrames.write(out, Type.BATCH, PeerCodec.encode(next.batch()));
+                PeerFrames.write(out, Type.BATCH, PeerCodec.encode(requireNonNull(next.batch())));
             }
         }
     }
@@ -239,7 +241,7 @@ final class OutboundConnection {
             return;
         }
         // A proxy in front of a dead node accepts the connection and then closes it, so that counts as refused too.
-        boolean isRefused = why instanceof ConnectException || socket.isConnected() && !isTimeout(why);
+        boolean isRefused = why instanceof ConnectException || socket != null && socket.isConnected() && !isTimeout(why);
         dialer.health().dialed(node, isRefused);
         if (!hasWarned && now - lastWorkedNanos >= WARN_AFTER_NANOS) {
             hasWarned = true;

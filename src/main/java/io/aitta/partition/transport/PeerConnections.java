@@ -89,10 +89,10 @@ public final class PeerConnections implements AutoCloseable {
      */
     private static final class HeartbeatDecoder {
         private byte @Nullable [] lastBytes;
-        private Heartbeat last;
+        private @Nullable Heartbeat last;
 
         Heartbeat decode(byte[] bytes) throws IOException {
-            if (!Arrays.equals(bytes, lastBytes)) {
+            if (last == null || !Arrays.equals(bytes, lastBytes)) {
                 last = PeerCodec.decodeHeartbeat(bytes);
                 lastBytes = bytes;
             }
@@ -110,9 +110,14 @@ public final class PeerConnections implements AutoCloseable {
     /** For each node id, the process id of the cluster member whose address was dialed last. Guarded by this. */
     private final Map<NodeId, Long> dialedMembers = new HashMap<>();
 
-    // Set once, before any thread starts.
+    // These three are set once, before any thread starts.
+    @SuppressWarnings("NullAway.Init")
     private Identity identity;
+
+    @SuppressWarnings("NullAway.Init")
     private HealthMonitor health;
+
+    @SuppressWarnings("NullAway.Init")
     private Consumer<MessageBatch> receiver;
 
     private volatile @Nullable DataConnections data;
@@ -273,6 +278,7 @@ public final class PeerConnections implements AutoCloseable {
     }
 
     /** Dials new members, and forgets nodes that are neither members nor in the topology. */
+    @SuppressWarnings("ModifyCollectionInEnhancedForLoop") // outbound is a concurrent map.
     private synchronized void review() {
         for (var node : health.nodes()) {
             var member = health.memberOf(node).orElse(null);
@@ -480,6 +486,7 @@ public final class PeerConnections implements AutoCloseable {
         }
     }
 
+    @SuppressWarnings("SynchronizeOnNonFinalField") // health is set once, before any thread starts.
     private void heard(NodeId node, Inbound connection, Heartbeat heartbeat) {
         boolean isFenced = isFenced(node, connection);
         if (isFenced && !isMember(node, connection.process())) {
@@ -502,6 +509,7 @@ public final class PeerConnections implements AutoCloseable {
      * Reports a node as lost after its inbound connection has ended, unless the node reconnects within
      * {@link #RECONNECT_NANOS}. After a timeout ({@code isSilent}), there is no such grace period.
      */
+    @SuppressWarnings("SynchronizeOnNonFinalField") // health is set once, before any thread starts.
     private void ended(NodeId node, Inbound connection, boolean isSilent) {
         long until = System.nanoTime() + (isSilent ? 0 : RECONNECT_NANOS);
         while (until - System.nanoTime() > 0) {

@@ -29,6 +29,7 @@ final class PeerFrames {
 
     private static final byte[] ZEROS = new byte[GREETING_PADDING];
 
+    /** A type's ordinal is its code on the wire, so add new types at the end. */
     enum Type {
         PADDING(GREETING_PADDING),
         GREETING(1 << 10),

@@ -117,7 +117,7 @@ final class DrainFeasibility {
                 places += canHave(node, isLearner) ? 1 : 0;
             }
         }
-        int wanted = table.learners().get(zone);
+        int wanted = table.learners().getOrDefault(zone, 0);
         int missing = Math.max(0, Math.min(wanted, present) - places);
         return new UnmovableReplicas(table.name(), Optional.of(zone), missing, wanted, places);
     }

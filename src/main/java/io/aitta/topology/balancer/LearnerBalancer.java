@@ -52,13 +52,13 @@ final class LearnerBalancer {
     private Optional<PlannedMove> next() {
         return movable.keySet().stream()
                 .sorted(Comparator.<Integer, Boolean>comparing(node -> nodes.weight(node) > 0)
-                        .thenComparing((one, other) -> load.compareLoad(other, one, 0)))
+                        .thenComparing(load::mostLoadedFirst))
                 .flatMap(from -> moveFrom(from).stream())
                 .findFirst();
     }
 
     private Optional<PlannedMove> moveFrom(int from) {
-        for (ProjectedPartition projected : movable.get(from)) {
+        for (ProjectedPartition projected : movable.getOrDefault(from, List.of())) {
             Optional<Integer> to = taken.contains(projected.id())
                     ? Optional.empty()
                     : repair.nodeForLearner(projected, List.of(), projected.learnerGroupOf(from));

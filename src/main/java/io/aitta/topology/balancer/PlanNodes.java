@@ -1,5 +1,7 @@
 package io.aitta.topology.balancer;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.topology.NodeInfo;
@@ -48,7 +50,7 @@ final class PlanNodes {
         for (int node = 0; node < count; node++) {
             NodeInfo info = infos.get(node);
             positions.put(info.id(), node);
-            zoneOf[node] = zones.get(info.zone());
+            zoneOf[node] = requireNonNull(zones.get(info.zone()));
             weights[node] = info.weight();
             lost[node] = info.lost() || conditions.lost().contains(info.id());
             up[node] = conditions.up().contains(info.id());
@@ -60,7 +62,7 @@ final class PlanNodes {
     }
 
     int position(NodeId id) {
-        return positions.get(id);
+        return requireNonNull(positions.get(id), "the node is not in the topology");
     }
 
     NodeId id(int node) {

@@ -1,5 +1,7 @@
 package io.aitta.topology.balancer;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.common.PartitionId;
@@ -73,13 +75,13 @@ final class PrimaryBalancer {
     }
 
     private void follow(ProjectedPartition database) {
-        int wanted = firstDatabase.voters().get(0);
+        ProjectedPartition first = requireNonNull(firstDatabase);
+        int wanted = first.voters().get(0);
         // While the preferred node is down, the databases may have elected different primaries. Follow the actual
         // primary of database 0 then.
         int node = nodes.isUp(wanted)
                 ? wanted
-                : firstDatabase
-                        .info()
+                : first.info()
                         .primary()
                         .map(primary -> nodes.position(primary.node()))
                         .orElse(wanted);

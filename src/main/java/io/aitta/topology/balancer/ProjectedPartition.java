@@ -94,7 +94,7 @@ record ProjectedPartition(
 
     /** Whether the move in progress removes or demotes the replica on this node. */
     boolean isLeaving(int node) {
-        return isMoving()
+        return move != null
                 && !move.cancelling()
                 && move.from().filter(nodes.id(node)::equals).isPresent();
     }

@@ -247,7 +247,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 .thenComparing(node -> nodes.weight(node) > 0)
                 .thenComparing(node -> target.isEmpty() || target.contains(node))
                 .thenComparing(node -> -projected.votersIn(nodes.zoneOf(node), -1))
-                .thenComparing((one, other) -> load.compareLoad(other, one, 0))
+                .thenComparing(load::mostLoadedFirst)
                 .thenComparing(node -> -projected.voters().indexOf(node));
         return projected.voters().stream()
                 .filter(projected::canSpare)
@@ -312,7 +312,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 .filter(learner -> projected.isSurplus(learner) && !awaitsPromotion(projected, learner))
                 .min(Comparator.<Integer, Boolean>comparing(node -> !nodes.isDraining(node))
                         .thenComparing(node -> nodes.weight(node) > 0)
-                        .thenComparing((one, other) -> load.compareLoad(other, one, 0)))
+                        .thenComparing(load::mostLoadedFirst))
                 .map(learner -> remove(projected, learner, MOVE_CAUSE_EXCESS));
     }
 

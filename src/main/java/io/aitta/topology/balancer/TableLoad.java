@@ -79,6 +79,11 @@ final class TableLoad {
                         (long) (nodes.carried(other) + more) * nodes.weight(node));
     }
 
+    /** Orders nodes by descending load; see {@link #compareLoad}. */
+    int mostLoadedFirst(int node, int other) {
+        return -compareLoad(node, other, 0);
+    }
+
     /** Whether moving a replica from {@code from} to {@code to} would balance the two better. */
     boolean improvesBalance(int to, int from) {
         return (2L * replicas[to] + 1) * nodes.weight(from) < (2L * replicas[from] - 1) * nodes.weight(to);

@@ -1,5 +1,7 @@
 package io.aitta.topology.balancer;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.topology.TableInfo;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -122,12 +124,16 @@ final class TableShares {
 
     /** For each zone, the minimum number of voters that the partition should have there. */
     int[] zoneLeast(int partition) {
-        return byReplicas.get(replicas[partition]).zoneLeast();
+        return zoneSharesOf(partition).zoneLeast();
     }
 
     /** For each zone, the maximum number of voters that the partition should have there. */
     int[] zoneMost(int partition) {
-        return byReplicas.get(replicas[partition]).zoneMost();
+        return zoneSharesOf(partition).zoneMost();
+    }
+
+    private ZoneShares zoneSharesOf(int partition) {
+        return requireNonNull(byReplicas.get(replicas[partition]), "the table has no carriers");
     }
 
     /** For each zone, the number of voters that the partition has there. */

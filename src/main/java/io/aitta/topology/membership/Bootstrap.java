@@ -1,5 +1,7 @@
 package io.aitta.topology.membership;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.balancer.Placement;
@@ -10,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
 /**
@@ -95,10 +98,11 @@ public final class Bootstrap {
                 .toList();
         Map<String, Long> votes =
                 known.stream().collect(Collectors.groupingBy(KnownCluster::clusterId, Collectors.counting()));
+        ToLongFunction<KnownCluster> votesFor = cluster -> votes.getOrDefault(cluster.clusterId(), 0L);
         // On a tie, the cluster of the earliest introduction wins.
         return known.stream()
-                .reduce((most, next) -> votes.get(next.clusterId()) > votes.get(most.clusterId()) ? next : most)
-                .filter(most -> done || 2 * votes.get(most.clusterId()) > present)
+                .reduce((most, next) -> votesFor.applyAsLong(next) > votesFor.applyAsLong(most) ? next : most)
+                .filter(most -> done || 2 * votesFor.applyAsLong(most) > present)
                 // Some nodes may have missed changes of _meta's members, so use the newest version.
                 .map(most ->
                         known.stream().reduce(most, (newest, other) -> other.isNewerThan(newest) ? other : newest));
@@ -115,7 +119,7 @@ public final class Bootstrap {
         var incarnations = new HashMap<NodeId, String>();
         initialVoters.forEach(node -> incarnations.put(node.id(), node.incarnation()));
         return members.stream()
-                .map(id -> new KnownCluster.MetaMember(id, incarnations.get(id)))
+                .map(id -> new KnownCluster.MetaMember(id, requireNonNull(incarnations.get(id))))
                 .toList();
     }
 }

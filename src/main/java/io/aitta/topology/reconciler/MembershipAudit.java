@@ -1,6 +1,7 @@
 package io.aitta.topology.reconciler;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
+import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -113,7 +114,7 @@ final class MembershipAudit {
             inProgress.remove(id);
             return;
         }
-        Check check = inProgress.get(id);
+        Check check = requireNonNull(inProgress.get(id));
         if (!sameMembers(check.replicas, partition.replicas()) || partition.recovering()) {
             inProgress.put(id, new Check(partition.replicas(), now.topology().epoch(), check.sinceNanos));
         } else if (report != null

@@ -1,6 +1,7 @@
 package io.aitta.topology.reconciler;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.NodeId;
 import io.aitta.raft.LogIndex;
@@ -219,7 +220,7 @@ final class MoveDriver {
             return;
         }
         long nanos = now.nowNanos();
-        LogIndex match = report.peers().get(move.to().orElseThrow()).match();
+        LogIndex match = requireNonNull(report.peers().get(move.to().orElseThrow())).match();
         Lag lag = lags.merge(
                 move.id(),
                 new Lag(nanos, match, nanos),

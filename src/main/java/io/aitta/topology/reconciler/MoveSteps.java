@@ -1,6 +1,7 @@
 package io.aitta.topology.reconciler;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.NodeId;
 import io.aitta.raft.GroupStatus;
@@ -196,7 +197,7 @@ public final class MoveSteps {
                 .or(() -> report.membership().voters().stream()
                         .filter(voter -> canTakeOver(voter, report))
                         .max(Comparator.comparing(
-                                voter -> report.peers().get(voter).match())))
+                                voter -> requireNonNull(report.peers().get(voter)).match())))
                 .<Next>map(target -> new Next.Tell(
                         new ReplicaCommand.Transfer(report.partition(), report.primary(), report.term(), target)))
                 .orElseGet(() -> new Next.Wait("waiting for a voter that can take over"));
@@ -251,7 +252,7 @@ public final class MoveSteps {
         if (command instanceof ReplicaCommand.AddLearner add) {
             return isAddedBy(add.learner(), move) || endsAsLearner(add.learner(), move);
         } else if (command instanceof ReplicaCommand.Promote promote) {
-            return isAddedBy(promote.learner(), move) && move.role() == ReplicaInfo.Role.VOTER;
+            return move != null && isAddedBy(promote.learner(), move) && move.role() == ReplicaInfo.Role.VOTER;
         } else if (command instanceof ReplicaCommand.Remove remove) {
             boolean isLost =
                     topology.node(remove.member()).filter(NodeInfo::lost).isPresent();

@@ -85,8 +85,8 @@ public record PartitionReport(
 
     /** Whether the member can append log entries now: it is the primary, or it can be reached and needs no snapshot. */
     boolean isWorking(NodeId member) {
-        return member.equals(primary)
-                || isReachable(member) && !peers.get(member).needsSnapshot();
+        Peer peer = peers.get(member);
+        return member.equals(primary) || peer != null && peer.reachable() && !peer.needsSnapshot();
     }
 
     /** Whether the working voters are a majority. */

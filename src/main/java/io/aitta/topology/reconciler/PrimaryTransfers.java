@@ -1,5 +1,7 @@
 package io.aitta.topology.reconciler;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -89,7 +91,7 @@ final class PrimaryTransfers {
     private void abortStale(Map<PartitionId, Wanted> wanted, long now) {
         inProgress.entrySet().removeIf(entry -> {
             Attempt attempt = entry.getValue();
-            boolean isOther = !attempt.target.equals(wanted.get(entry.getKey()).target);
+            boolean isOther = !attempt.target.equals(requireNonNull(wanted.get(entry.getKey())).target);
             boolean hasFailed = now - attempt.sinceNanos >= ATTEMPT_TIMEOUT_NANOS;
             if (hasFailed && !isOther) {
                 Pause last = paused.get(entry.getKey());
@@ -106,8 +108,7 @@ final class PrimaryTransfers {
         var ready = new ArrayList<Wanted>();
         for (Wanted candidate : wanted.values()) {
             Pause pause = paused.get(candidate.partition.id());
-            boolean isPaused = pause != null && pause.target.equals(candidate.target) && now < pause.untilNanos;
-            if (isPaused) {
+            if (pause != null && pause.target.equals(candidate.target) && now < pause.untilNanos) {
                 nextAt = Math.min(nextAt, pause.untilNanos);
             } else if (!inProgress.containsKey(candidate.partition.id())) {
                 ready.add(candidate);
@@ -117,7 +118,7 @@ final class PrimaryTransfers {
         // A finished transfer is watched until the topology shows the new primary, but it no longer counts towards the
         // limit, so that the next transfer need not wait for that.
         int unfinished = (int) inProgress.keySet().stream()
-                .filter(partition -> !isDone(wanted.get(partition), context))
+                .filter(partition -> !isDone(requireNonNull(wanted.get(partition)), context))
                 .count();
         int capacity = Math.max(0, settings.maxTransfers() - unfinished);
         for (Wanted candidate : ready.subList(0, Math.min(capacity, ready.size()))) {

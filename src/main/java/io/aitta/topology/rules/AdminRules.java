@@ -1,5 +1,7 @@
 package io.aitta.topology.rules;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.Message;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
@@ -52,7 +54,8 @@ public final class AdminRules {
     }
 
     static TopologyBuilder apply(Topology topology, ByAdmin now) {
-        return ALL.rules.get(now.command().getClass()).apply(topology, now.command(), now);
+        Rule<Message> rule = requireNonNull(ALL.rules.get(now.command().getClass()), "the command has no rule");
+        return rule.apply(topology, now.command(), now);
     }
 
     /**

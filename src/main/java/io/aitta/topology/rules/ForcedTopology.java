@@ -1,5 +1,7 @@
 package io.aitta.topology.rules;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -67,7 +69,11 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
      *     children of splits in the replicas' logs
      * @param contacts the cluster endpoints of former nodes that may be contacted
      */
-    public record Survivors(Topology last, Map<NodeId, Map<PartitionId, ReplicaEnd>> ends, Set<String> contacts) {}
+    public record Survivors(Topology last, Map<NodeId, Map<PartitionId, ReplicaEnd>> ends, Set<String> contacts) {
+        private Map<PartitionId, ReplicaEnd> endsOn(NodeId survivor) {
+            return requireNonNull(ends.get(survivor), "the node is not a survivor");
+        }
+    }
 
     /**
      * The surviving replica with the most complete copy of a partition's data.
@@ -156,7 +162,7 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         survivors.ends().values().forEach(ends -> ends.keySet()
                 .forEach(partition -> best.computeIfAbsent(partition, id -> {
                     NodeId node = holders(id, survivors).get(0);
-                    ReplicaEnd end = survivors.ends().get(node).get(id);
+                    ReplicaEnd end = requireNonNull(survivors.endsOn(node).get(id));
                     return new Source(id, node, end, hasMajority(id, end.membership(), survivors));
                 })));
         return best;
@@ -165,9 +171,9 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
     /** The survivors with data of a partition, the most complete log first. */
     private static List<NodeId> holders(PartitionId id, Survivors survivors) {
         return survivors.ends().keySet().stream()
-                .filter(node -> survivors.ends().get(node).containsKey(id))
+                .filter(node -> survivors.endsOn(node).containsKey(id))
                 .sorted(Comparator.comparing(
-                                (NodeId node) -> survivors.ends().get(node).get(id), ReplicaEnd.BY_LOG.reversed())
+                                (NodeId node) -> survivors.endsOn(node).get(id), ReplicaEnd.BY_LOG.reversed())
                         .thenComparing(Comparator.naturalOrder()))
                 .toList();
     }

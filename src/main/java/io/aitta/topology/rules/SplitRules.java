@@ -1,5 +1,7 @@
 package io.aitta.topology.rules;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
@@ -74,7 +76,7 @@ final class SplitRules {
             if (topology.partition(id).filter(topology::maySplit).isEmpty() || !begun.add(id)) {
                 continue;
             }
-            TableInfo grown = tables.get(id.table()).afterSplit();
+            TableInfo grown = requireNonNull(tables.get(id.table())).afterSplit();
             // Near the cluster's limits, the table grows as far as it can.
             Stream.of(grown.withPartitionsWanted(Math.max(grown.partitionsWanted(), split.goal())), grown)
                     .filter(table -> ClusterLimits.allow(tables.values(), table))

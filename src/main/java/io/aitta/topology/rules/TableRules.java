@@ -1,6 +1,7 @@
 package io.aitta.topology.rules;
 
 import static io.aitta.topology.rules.Descriptions.count;
+import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
@@ -109,11 +110,13 @@ final class TableRules {
      */
     private static List<List<NodeId>> place(TableInfo table, List<Placement.Candidate> usable, int replicas) {
         var byZone = usable.stream().collect(Collectors.partitioningBy(node -> table.isVoterZone(node.zone())));
-        int inVoterZones = Math.min(replicas, byZone.get(true).size());
+        List<Placement.Candidate> inside = requireNonNull(byZone.get(true));
+        List<Placement.Candidate> outside = requireNonNull(byZone.get(false));
+        int inVoterZones = Math.min(replicas, inside.size());
         var places = new ArrayList<List<NodeId>>();
         IntStream.range(0, table.partitions()).forEach(partition -> places.add(new ArrayList<>()));
-        addVoters(places, byZone.get(true), inVoterZones);
-        addVoters(places, byZone.get(false), replicas - inVoterZones);
+        addVoters(places, inside, inVoterZones);
+        addVoters(places, outside, replicas - inVoterZones);
         return places;
     }
 

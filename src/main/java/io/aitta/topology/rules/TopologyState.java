@@ -1,5 +1,7 @@
 package io.aitta.topology.rules;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.topology.Epoch;
@@ -57,10 +59,15 @@ public final class TopologyState {
         return RULES.containsKey(kind);
     }
 
+    private static TopologyBuilder apply(Topology topology, TopologyCommand command) {
+        var rule = requireNonNull(RULES.get(command.getClass()), "the command has no rule");
+        return rule.apply(topology, command);
+    }
+
     /** Decides what a command changes. The given topology is not modified. */
     public static Decision decide(Topology topology, TopologyCommand command) {
         try {
-            TopologyBuilder next = RULES.get(command.getClass()).apply(topology, command);
+            TopologyBuilder next = apply(topology, command);
             return next.changes().isEmpty()
                     ? new Decision.Unchanged()
                     : new Decision.Changed(next.build(), next.changes());
@@ -81,7 +88,7 @@ public final class TopologyState {
         Topology working = topology;
         for (TopologyCommand command : commands) {
             try {
-                TopologyBuilder next = RULES.get(command.getClass()).apply(working, command);
+                TopologyBuilder next = apply(working, command);
                 changes.addAll(next.changes());
                 working = next.preview();
             } catch (Validation.Rejected rejected) {

@@ -215,7 +215,7 @@ final class UserRules {
         try {
             syntax.run();
         } catch (IllegalArgumentException wrong) {
-            rejectField(true, ErrorReason.BAD_USER, field, wrong.getMessage());
+            rejectField(true, ErrorReason.BAD_USER, field, String.valueOf(wrong.getMessage()));
         }
     }
 }

@@ -110,6 +110,6 @@ public final class LogCache {
     }
 
     private static long bytesOf(Entry entry) {
-        return ENTRY_OVERHEAD_BYTES + entry.size();
+        return (long) ENTRY_OVERHEAD_BYTES + entry.size();
     }
 }

@@ -1,6 +1,5 @@
 package io.aitta.partition.replica.flow;
 
-import com.google.common.collect.Iterables;
 import io.aitta.common.NodeId;
 import io.aitta.common.SizeLimits;
 import io.aitta.raft.Entry;
@@ -33,12 +32,13 @@ public final class AppendCoalescer {
         private Group(NodeId from, Append first) {
             this.from = from;
             this.first = first;
+            this.last = first;
         }
 
         private boolean isContinuedBy(NodeId sender, Append next) {
             return sender.equals(from)
                     && next.term().equals(first.term())
-                    && next.previousIndex().equals(Iterables.getLast(entries).index());
+                    && next.previousIndex().equals(entries.get(entries.size() - 1).index());
         }
 
         /** Returns the merged message. Messages that arrive later begin another group. */
@@ -68,8 +68,10 @@ public final class AppendCoalescer {
      */
     public synchronized Optional<Group> add(NodeId from, Append append) {
         long bytes = append.entries().stream().mapToLong(Entry::size).sum();
-        boolean joins = open != null && open.isContinuedBy(from, append) && open.bytes + bytes <= SizeLimits.APPEND;
-        var group = joins ? open : new Group(from, append);
+        var group = open != null && open.isContinuedBy(from, append) && open.bytes + bytes <= SizeLimits.APPEND
+                ? open
+                : new Group(from, append);
+        boolean joins = group == open;
         group.entries.addAll(append.entries());
         group.last = append;
         group.bytes += bytes;

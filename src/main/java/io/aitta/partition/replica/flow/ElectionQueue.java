@@ -106,7 +106,7 @@ public final class ElectionQueue {
         // Guarded by the queue.
         private int attempts;
         private long arrival;
-        private Runnable onAdmitted;
+        private Runnable onAdmitted = () -> {};
 
         private Ticket(boolean isUrgent) {
             this.isUrgent = isUrgent;

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica.host;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.RowReader;
@@ -135,7 +137,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         // The checks have skipped the replica during the search, so the next check must look at all replicas.
         checkedChanges = -1;
         if (searched.failure() == null) {
-            queueIfDue(searched.replica(), searched.nextMillis(), searched.dueMillis());
+            queueIfDue(searched.replica(), requireNonNull(searched.nextMillis()), searched.dueMillis());
             beginNext();
         } else {
             warnUnlessRemoved(searched.replica(), searched.failure());

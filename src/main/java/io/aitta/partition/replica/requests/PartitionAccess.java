@@ -202,7 +202,7 @@ public interface PartitionAccess {
          * otherwise 1. A caller has all responses when their weights add up to this value.
          */
         public int weight() {
-            return isDivisible ? slots.last() - slots.first() + 1 : 1;
+            return isDivisible && slots != null ? slots.last() - slots.first() + 1 : 1;
         }
     }
 

@@ -25,6 +25,7 @@ public final class RequestTransport implements ReplicaRefs {
     private final BiConsumer<PartitionId, Replica.Command> entities;
 
     // Set once, before any message arrives.
+    @SuppressWarnings("NullAway.Init")
     private Requester router;
 
     /** @param entities sends a message to a partition's entity on this node, which is started if necessary */

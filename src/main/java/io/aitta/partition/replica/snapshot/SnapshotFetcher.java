@@ -1,5 +1,7 @@
 package io.aitta.partition.replica.snapshot;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.Backoff;
 import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
@@ -358,8 +360,9 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
 
     private Behavior<Command> deliver() {
         getContext().getLog().info("Fetched a snapshot of {} from {}: {} bytes", local.id(), source, bytes);
+        var snapshot = new Snapshot(staging, requireNonNull(applyState, "no rows have arrived"));
         isDelivered = true;
-        log.tell(new ReplicaLog.Fetched(getContext().getSelf(), Optional.of(new Snapshot(staging, applyState))));
+        log.tell(new ReplicaLog.Fetched(getContext().getSelf(), Optional.of(snapshot)));
         return Behaviors.stopped();
     }
 

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica.snapshot;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.Feature;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
@@ -175,7 +177,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         return newReceiveBuilder()
                 .onMessage(Pull.class, this::onPull)
                 .onMessage(HistoryRead.class, this::onHistoryRead)
-                .onMessage(Continue.class, next -> serve(open.get(next.transfer())))
+                .onMessage(Continue.class, next -> serve(openTransfer(next.transfer())))
                 .onMessage(Release.class, release -> close(release.transfer()))
                 .onSignal(PostStop.class, stop -> onPostStop())
                 .build();
@@ -187,7 +189,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
             pull.replyTo().accept(new RetryLater(rejection.get()));
             return this;
         }
-        var transfer = open.get(pull.transfer());
+        var transfer = openTransfer(pull.transfer());
         if (pull.position() instanceof Position.AfterRequest previous) {
             if (previous.correlation() != transfer.lastCorrelation) {
                 // The previous request was lost. The receiver learns of that, and names its position again.
@@ -205,6 +207,10 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         transfer.waiting.add(pull);
         keepOpen(transfer);
         return serve(transfer);
+    }
+
+    private Transfer openTransfer(long id) {
+        return requireNonNull(open.get(id), "the transfer is not open");
     }
 
     /** @return why the transfer cannot be started; empty if it was */
@@ -319,7 +325,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
                     .getLog()
                     .warn("A snapshot of {} is sent without its history", transfer.replica.id(), read.failure());
         }
-        List<Entry> entries = read.failure() == null ? read.entries() : List.of();
+        List<Entry> entries = read.entries() != null ? read.entries() : List.of();
         transfer.reading = null;
         transfer.next = entries.isEmpty()
                 ? null

@@ -78,7 +78,7 @@ public final class ApiException extends RuntimeException {
             return known;
         }
         if (failure instanceof AccessDenied denied) {
-            return of(denied.reason(), denied.getMessage());
+            return of(denied.reason(), String.valueOf(denied.getMessage()));
         }
         if (failure instanceof PeerClosedStreamException || failure instanceof StreamTcpException) {
             return of(ErrorReason.MALFORMED_REQUEST, "the client closed the stream before its message was complete");

@@ -29,7 +29,7 @@ final class ErrorLog {
         String trace = context.origin.traceId();
         var line = LOG.atLevel(level)
                 .addKeyValue("request_id", context.requestId())
-                .addKeyValue("operation", context.operation.name())
+                .addKeyValue("operation", context.operation().name())
                 .addKeyValue("table", context.table())
                 .addKeyValue("code", error.code().name())
                 .addKeyValue("reason", error.reason().name())
@@ -42,7 +42,7 @@ final class ErrorLog {
                 "request %s%s: %s%s failed with %s %s after %.1f ms: %s",
                 context.requestId(),
                 trace.isEmpty() ? "" : " of trace " + trace,
-                context.operation.name(),
+                context.operation().name(),
                 context.table().isEmpty() ? "" : " of table " + TextSanitizer.shortened(context.table()),
                 error.code().name(),
                 error.reason(),

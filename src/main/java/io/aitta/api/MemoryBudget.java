@@ -251,6 +251,7 @@ public final class MemoryBudget {
             }
         }
 
+        @SuppressWarnings("NonAtomicVolatileUpdate") // The callers hold the lock of this account.
         private void count(long delta) {
             bytes += delta;
             used.addAndGet(delta);
@@ -320,7 +321,7 @@ public final class MemoryBudget {
 
         /** Charges bytes, or releases them if {@code delta} is negative. */
         public synchronized void add(long delta) {
-            if (!isClosed && delta != 0) {
+            if (account != null && !isClosed && delta != 0) {
                 bytes += delta;
                 account.charge(delta);
             }
@@ -360,7 +361,7 @@ public final class MemoryBudget {
                 isClosed = true;
                 // Skip the map lookup if possible: it takes the identity hash of this object while it is locked, which
                 // makes the JVM inflate its monitor.
-                if (hasReleaseAction) {
+                if (account != null && hasReleaseAction) {
                     account.runReleaseAction(this);
                 }
             }

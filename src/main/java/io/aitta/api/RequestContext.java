@@ -1,5 +1,7 @@
 package io.aitta.api;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.PartitionId;
@@ -27,7 +29,7 @@ public final class RequestContext {
     private static final AtomicLong LAST_ID = new AtomicLong();
 
     /** The metrics of the request's method or command; null if the request is not counted. */
-    final RequestMetrics.@Nullable Operation operation;
+    private final RequestMetrics.@Nullable Operation operation;
 
     public final RequestIds origin;
     /** When the request was read, on {@link System#nanoTime()}'s clock. */
@@ -111,6 +113,10 @@ public final class RequestContext {
         if (response instanceof WriteReply.Done done) {
             stages = done.stages();
         }
+    }
+
+    RequestMetrics.Operation operation() {
+        return requireNonNull(operation, "the request is not counted");
     }
 
     String table() {

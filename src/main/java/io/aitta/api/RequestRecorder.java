@@ -67,20 +67,20 @@ public final class RequestRecorder {
 
     /** Counts a stream that has closed. Its duration is not measured, because the client controls it. */
     public void streamDone(RequestContext context) {
-        context.operation.streamEnded(Outcome.OK);
+        context.operation().streamEnded(Outcome.OK);
     }
 
     public void streamFailed(RequestContext context, ApiException error) {
         Outcome outcome = outcome(error);
         metrics.responded(error.reason().name());
         errorLog.log(context, error, outcome, System.nanoTime() - context.begunNanos);
-        context.operation.streamEnded(outcome);
+        context.operation().streamEnded(outcome);
     }
 
     private void ended(RequestContext context, Outcome outcome, String outcomeName, long nanos) {
-        context.operation.ended(context.table(), outcome, nanos);
+        context.operation().ended(context.table(), outcome, nanos);
         var command = context.command();
-        boolean slow = (context.operation.kind() != Kind.OTHER || command != null) && slowLog.isSlow(nanos);
+        boolean slow = (context.operation().kind() != Kind.OTHER || command != null) && slowLog.isSlow(nanos);
         if (slow || tracing.isOn()) {
             var request = slowRequest(context, outcomeName, nanos);
             if (slow) {
@@ -95,7 +95,7 @@ public final class RequestRecorder {
     private static SlowRequest slowRequest(RequestContext context, String outcome, long nanos) {
         return new SlowRequest(
                 System.currentTimeMillis(),
-                context.operation.name(),
+                context.operation().name(),
                 TextSanitizer.shortened(context.table()),
                 context.partition() == null ? -1 : context.partition().partition(),
                 context.key().map(TextSanitizer::escaped).orElse(""),

@@ -1,5 +1,7 @@
 package io.aitta.api;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
@@ -125,8 +127,8 @@ public final class RoutingTable {
 
     /** Whether a node is in one of a table's voter zones. True if the table has no voter zones, or does not exist. */
     public boolean isInVoterZones(String node, String table) {
-        return !hasTable(table)
-                || Zones.allow(tables.get(table).table.getVoterZonesList(), zones.getOrDefault(node, ""));
+        TableRoutes routes = tables.get(table);
+        return routes == null || Zones.allow(routes.table.getVoterZonesList(), zones.getOrDefault(node, ""));
     }
 
     /** Whether two nodes are both in the zones of a table's voters, or else in one region. */
@@ -229,10 +231,10 @@ public final class RoutingTable {
     /** The current route to a partition; null if it was removed or has no reachable primary. */
     private @Nullable PartitionRoute route(PartitionId partition) {
         TableRoutes routes = tables.get(partition.table());
-        boolean known = routes != null
-                && routes.tableEpoch() == partition.tableEpoch()
-                && partition.partition() < routes.routes.length;
-        return known ? routes.routes[partition.partition()] : null;
+        if (routes == null || routes.tableEpoch() != partition.tableEpoch()) {
+            return null;
+        }
+        return partition.partition() < routes.routes.length ? routes.routes[partition.partition()] : null;
     }
 
     /** The partitions of one table with their primaries, and the table's defaults for requests. */
@@ -311,7 +313,7 @@ public final class RoutingTable {
         }
 
         public SlotRange slotsOf(int partition) {
-            return slots.ranges().get(partition);
+            return requireNonNull(slots.ranges().get(partition));
         }
 
         /** The partitions that own any of these slots, in the order of their slots. */

@@ -28,7 +28,7 @@ public final class TlsLayer {
         Flow<SslTlsInbound, ByteString, NotUsed> unwrap =
                 Flow.of(SslTlsInbound.class).collectType(SessionBytes.class).map(SessionBytes::bytes);
         return BidiFlow.fromFlows(wrap, unwrap)
-                .atop(TLS.create(engines::get, IgnoreComplete$.MODULE$))
+                .atop(TLS.create(engines, IgnoreComplete$.MODULE$))
                 .withAttributes(Attributes.inputBuffer(BUFFER, BUFFER));
     }
 }

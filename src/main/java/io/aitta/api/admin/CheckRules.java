@@ -21,6 +21,7 @@ import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_CRITICAL;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_DEGRADED;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -275,7 +276,7 @@ final class CheckRules {
     }
 
     private void fault(NodeId node) {
-        Fault fault = cluster.faults().get(node);
+        Fault fault = requireNonNull(cluster.faults().get(node));
         String advice =
                 switch (fault.kind()) {
                     case DISK_HUNG -> ". Repair the disk, or stop the node";
@@ -354,7 +355,7 @@ final class CheckRules {
         // the margin is capped at a quarter of the usable space.
         long margin = Math.min(disk.getReserveBytes(), (disk.getTotalBytes() - disk.getReserveBytes()) / 4);
         if (!disk.getFull()
-                && disk.getFreeBytes() < Math.max(disk.getReserveBytes() + margin, LOW_DISK * disk.getTotalBytes())) {
+                && disk.getFreeBytes() < Math.max((double) (disk.getReserveBytes() + margin), LOW_DISK * disk.getTotalBytes())) {
             about(CHECK_VERDICT_DEGRADED, CHECK_KIND_DISK, node, left(disk));
         }
     }

@@ -26,15 +26,16 @@ record MinorityView(List<NodeId> reached, List<NodeId> unreached) {
                 .filter(node -> !node.lost())
                 .map(NodeInfo::id)
                 .collect(Collectors.partitioningBy(isReached));
+        var view = new MinorityView(nodes.getOrDefault(true, List.of()), nodes.getOrDefault(false, List.of()));
         Set<NodeId> distant = new Regions(topology).distantNodes();
         long reached =
-                nodes.get(true).stream().filter(node -> !distant.contains(node)).count();
-        long unreached = nodes.get(false).stream()
+                view.reached.stream().filter(node -> !distant.contains(node)).count();
+        long unreached = view.unreached.stream()
                 .filter(node -> !distant.contains(node))
                 .count();
         return unreached == 0 || reached > unreached
                 ? Optional.empty()
-                : Optional.of(new MinorityView(nodes.get(true), nodes.get(false)));
+                : Optional.of(view);
     }
 
     /** A message for operators that names the unreachable nodes and says what to do. */

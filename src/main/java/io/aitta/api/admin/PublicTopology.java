@@ -1,5 +1,7 @@
 package io.aitta.api.admin;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.Node;
@@ -42,7 +44,7 @@ final class PublicTopology {
             for (PartitionInfo info : topology.partitionsOf(table.name())) {
                 Partition partition = partition(topology, info, moves);
                 message.addPartitions(partition);
-                partition.getReplicasList().forEach(replica -> count(replica, nodes.get(replica.getNode())));
+                partition.getReplicasList().forEach(replica -> count(replica, requireNonNull(nodes.get(replica.getNode()))));
                 underReplicated += info.voters().size() < partition.getReplicasWanted() ? 1 : 0;
             }
             message.addTables(table.message().toBuilder().setUnderReplicated(underReplicated));

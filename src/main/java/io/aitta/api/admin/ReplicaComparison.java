@@ -1,5 +1,7 @@
 package io.aitta.api.admin;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TextSanitizer;
@@ -198,9 +200,9 @@ record ReplicaComparison(
             case WAITING, READING -> message.setResult(ComparisonResult.COMPARISON_RESULT_COMPARING);
             case FAILED -> message.setResult(ComparisonResult.COMPARISON_RESULT_NOT_COMPARED);
             case DONE -> {
-                message.setDigest(digest.content().whole())
-                        .setRows(digest.content().rows())
-                        .setBytes(digest.content().bytes());
+                message.setDigest(contentOf(digest).whole())
+                        .setRows(contentOf(digest).rows())
+                        .setBytes(contentOf(digest).bytes());
                 if (digest.equals(common.orElseThrow())) {
                     message.setResult(ComparisonResult.COMPARISON_RESULT_EQUAL);
                 } else {
@@ -223,10 +225,14 @@ record ReplicaComparison(
         differs(differing, "its expiry index", digest, common, ContentDigest.Content::expiry);
         differs(differing, "its apply state", digest, common, ContentDigest.Content::applyState);
         return String.join(" and ", differing) + " differ: it holds "
-                + digest.content().rows() + " rows of "
-                + digest.content().bytes() + " bytes, others "
-                + common.content().rows() + " of "
-                + common.content().bytes();
+                + contentOf(digest).rows() + " rows of "
+                + contentOf(digest).bytes() + " bytes, others "
+                + contentOf(common).rows() + " of "
+                + contentOf(common).bytes();
+    }
+
+    private static ContentDigest.Content contentOf(Digest digest) {
+        return requireNonNull(digest.content(), "the digest is not done");
     }
 
     private static void differs(
@@ -235,7 +241,7 @@ record ReplicaComparison(
             Digest first,
             Digest other,
             Function<ContentDigest.Content, String> part) {
-        if (!part.apply(first.content()).equals(part.apply(other.content()))) {
+        if (!part.apply(contentOf(first)).equals(part.apply(contentOf(other)))) {
             differing.add(what);
         }
     }

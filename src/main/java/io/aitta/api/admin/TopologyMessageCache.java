@@ -20,7 +20,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Caches the topology as an API message, and rebuilds it when the topology or a node's state changes. Thread-safe. */
 public final class TopologyMessageCache implements TopologySource, AutoCloseable {
-    private final TopologyView view;
     private final ClusterHealth health;
     private final Set<String> forgottenAddresses;
     private final List<AutoCloseable> subscriptions = new ArrayList<>();
@@ -41,7 +40,6 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
     /** @param forgottenAddresses see {@link io.aitta.orchestrator.RememberedAddresses#forgotten} */
     public TopologyMessageCache(TopologyView view, ClusterHealth health, Set<String> forgottenAddresses) {
         this.forgottenAddresses = Set.copyOf(forgottenAddresses);
-        this.view = view;
         this.health = health;
         subscriptions.add(view.subscribe(topology -> renew(topology)));
         subscriptions.add(health.subscribe(() -> renew(view.current())));
@@ -63,7 +61,7 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
             return;
         }
         var orchestrator = health.oldest().map(node -> node.value()).orElse("");
-        if (topology != converted) {
+        if (withoutStates == null || topology != converted) {
             converted = topology;
             withoutStates = PublicTopology.of(topology).build();
         }

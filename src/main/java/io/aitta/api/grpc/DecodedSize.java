@@ -5,6 +5,7 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.WireFormat;
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Estimates the heap that a protobuf message will take, without decoding it. The wire size is a poor guide: a field of
@@ -50,14 +51,13 @@ final class DecodedSize {
         int openGroups = 0;
         for (int tag = input.readTag(); tag != 0; tag = input.readTag()) {
             int wireType = WireFormat.getTagWireType(tag);
-            FieldDescriptor field = openGroups > 0 ? null : type.findFieldByNumber(WireFormat.getTagFieldNumber(tag));
-            boolean isKnown = field != null && field.getLiteType().getWireType() == wireType;
-            objectBytes += isKnown ? FIELD_BYTES : UNKNOWN_FIELD_BYTES;
+            FieldDescriptor field = openGroups > 0 ? null : knownField(type, tag);
+            objectBytes += field != null ? FIELD_BYTES : UNKNOWN_FIELD_BYTES;
             if (wireType == WireFormat.WIRETYPE_START_GROUP) {
                 openGroups++;
             } else if (wireType == WireFormat.WIRETYPE_END_GROUP) {
                 openGroups--;
-            } else if (isKnown && field.getType() == FieldDescriptor.Type.MESSAGE && depth <= MAX_DEPTH) {
+            } else if (field != null && field.getType() == FieldDescriptor.Type.MESSAGE && depth <= MAX_DEPTH) {
                 int outer = input.pushLimit(input.readRawVarint32());
                 addFields(field.getMessageType(), depth + 1);
                 input.popLimit(outer);
@@ -65,5 +65,11 @@ final class DecodedSize {
                 input.skipField(tag);
             }
         }
+    }
+
+    /** The field that a tag names; null if the type has no field with the tag's number and wire type. */
+    private static @Nullable FieldDescriptor knownField(Descriptor type, int tag) {
+        FieldDescriptor field = type.findFieldByNumber(WireFormat.getTagFieldNumber(tag));
+        return field != null && field.getLiteType().getWireType() == WireFormat.getTagWireType(tag) ? field : null;
     }
 }

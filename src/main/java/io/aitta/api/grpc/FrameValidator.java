@@ -19,6 +19,7 @@ import static io.aitta.api.grpc.Http2Frames.SETTINGS;
 import static io.aitta.api.grpc.Http2Frames.SETTING_BYTES;
 import static io.aitta.api.grpc.Http2Frames.WINDOW_UPDATE;
 import static io.aitta.api.grpc.Http2Frames.readInt;
+import static java.util.Objects.requireNonNull;
 
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
@@ -184,7 +185,7 @@ final class FrameValidator {
             throw new Http2Violation(
                     ENHANCE_YOUR_CALM, "a header block has more than " + MAX_HEADER_BLOCK_BYTES + " bytes");
         }
-        block = block.concat(fragment).compact();
+        block = requireNonNull(block).concat(fragment).compact();
         if ((flags & END_HEADERS) != 0) {
             headers.validate(block);
             block = null;

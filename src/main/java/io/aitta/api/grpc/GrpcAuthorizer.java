@@ -1,5 +1,7 @@
 package io.aitta.api.grpc;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
@@ -99,7 +101,7 @@ final class GrpcAuthorizer {
     }
 
     private ApiException rejected(String who, String from, String action, AccessDenied denied) {
-        audit.rejected(who, from, "grpc " + action, denied.reason().name(), denied.getMessage());
+        audit.rejected(who, from, "grpc " + action, denied.reason().name(), String.valueOf(denied.getMessage()));
         return ApiException.of(denied);
     }
 
@@ -122,6 +124,10 @@ final class GrpcAuthorizer {
             return caller == null ? "" : caller.name();
         }
 
+        private Principal authenticatedCaller() {
+            return requireNonNull(caller, "the method requires no authentication");
+        }
+
         /** Whether the caller has a token, which may be revoked while its stream is open. */
         boolean isRevocable() {
             return caller != null && access != Authorizer.OPEN;
@@ -130,9 +136,9 @@ final class GrpcAuthorizer {
         /** @throws ApiException if the caller's token has been revoked */
         void requireKnown() {
             try {
-                caller.requireKnown();
+                authenticatedCaller().requireKnown();
             } catch (AccessDenied denied) {
-                throw rejected(caller.name(), from, permission.name(), denied);
+                throw rejected(name(), from, permission.name(), denied);
             }
         }
 
@@ -181,7 +187,7 @@ final class GrpcAuthorizer {
 
         private void requested(Message request, @Nullable Throwable failure) {
             audit.requested(
-                    caller.name(),
+                    name(),
                     from,
                     "grpc " + permission.name(),
                     AuditLog.text(request),

@@ -1,5 +1,7 @@
 package io.aitta.api.grpc;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.Message;
@@ -174,7 +176,7 @@ public final class GrpcServer {
      * @throws ApiException if the request is rejected immediately
      */
     public CompletionStage<? extends Message> call(MethodDescriptor method, Message request, Call call) {
-        Rpc rpc = rpcs.get(method);
+        Rpc rpc = requireNonNull(rpcs.get(method));
         Message typed = rpc.toGenerated(request);
         authorizer.takeQuota(rpc.permission, typed);
         if (!method.getFile().equals(KvProto.getDescriptor())) {

@@ -111,6 +111,7 @@ final class Http2Frames {
     }
 
     /** A frame on stream 0. */
+    @SuppressWarnings("ByteBufferBackingArray") // Each payload is allocated, or wraps a whole array.
     private static ByteString frame(int type, int flags, ByteBuffer payload) {
         var frame = ByteBuffer.allocate(HEADER_BYTES + payload.capacity());
         frame.putInt((payload.capacity() << 8) | type);

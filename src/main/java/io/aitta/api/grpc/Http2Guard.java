@@ -234,7 +234,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
                 memory.resize(validator.heldBytes());
             } catch (Http2Violation violation) {
                 state = State.CLOSING;
-                onError.accept(violation.getMessage());
+                onError.accept(violation.reason);
                 abort();
             }
         }
@@ -274,7 +274,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
                 openAfterPreface();
             } catch (Http2Violation violation) {
                 openAfterPreface();
-                String reason = violation.getMessage();
+                String reason = violation.reason;
                 close(state == State.OPEN ? Http2Frames.goAway(violation.errorCode, reason) : HTTP1_RESPONSE, reason);
             }
         }

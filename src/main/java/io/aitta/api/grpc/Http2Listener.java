@@ -114,6 +114,7 @@ final class Http2Listener {
                 .thenApply(closed -> Done.getInstance());
     }
 
+    @SuppressWarnings("CollectionUndefinedEquality") // The futures are compared by identity.
     private void serve(IncomingConnection connection) {
         InetSocketAddress client = connection.remoteAddress();
         String name =

@@ -1,5 +1,7 @@
 package io.aitta.api.grpc;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
@@ -60,6 +62,10 @@ final class PendingCall extends AtomicReference<@Nullable PipelineResult> {
         this.responded = responded;
     }
 
+    PipelineResult result() {
+        return requireNonNull(get(), "the call has no response yet");
+    }
+
     void respond(Message message) {
         var reply = PipelineResult.newBuilder().setId(id).setField(response, message);
         if (compareAndSet(null, reply.build())) {
@@ -81,7 +87,7 @@ final class PendingCall extends AtomicReference<@Nullable PipelineResult> {
 
     void complete(@Nullable Message message, @Nullable Throwable failure) {
         if (failure == null) {
-            respond(message);
+            respond(requireNonNull(message));
         } else {
             fail(failure);
         }

@@ -226,7 +226,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             if (ended) {
                 return;
             }
-            memory.add(call.get().getSerializedSize() - call.bytes);
+            memory.add(call.result().getSerializedSize() - call.bytes);
             responded.add(call);
             if (awake.compareAndSet(false, true)) {
                 wakeUp.invoke(true);
@@ -243,7 +243,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                     collectResponses();
                     sendResponses();
                     while (unstarted != null && hasCapacity()) {
-                        beginBatch();
+                        beginBatch(unstarted);
                         collectResponses();
                         sendResponses();
                     }
@@ -266,18 +266,18 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         }
 
         /** @throws ApiException if a call cannot be decoded; the calls before it have started */
-        private void beginBatch() {
+        private void beginBatch(CallReader reader) {
             List<OpenedCall> some = new ArrayList<>();
             try {
-                while (unstarted.hasNext() && some.size() < CALLS_AT_ONCE && hasCapacity()) {
-                    PipelineCall request = unstarted.next(memory);
-                    open(request, unstarted.callBytes()).ifPresent(some::add);
+                while (reader.hasNext() && some.size() < CALLS_AT_ONCE && hasCapacity()) {
+                    PipelineCall request = reader.next(memory);
+                    open(request, reader.callBytes()).ifPresent(some::add);
                 }
             } finally {
                 calls.begin(some, rights, account);
             }
-            if (!unstarted.hasNext()) {
-                memory.add(-unstarted.messageBytes());
+            if (!reader.hasNext()) {
+                memory.add(-reader.messageBytes());
                 unstarted = null;
             }
         }
@@ -309,8 +309,8 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
 
         private void collectResponses() {
             for (PendingCall call = responded.poll(); call != null; call = responded.poll()) {
-                heldBytes += call.get().getSerializedSize() - call.bytes;
-                window.readsCompleted(call.reads, call.get().getSerializedSize());
+                heldBytes += call.result().getSerializedSize() - call.bytes;
+                window.readsCompleted(call.reads, call.result().getSerializedSize());
                 ready.add(call);
             }
         }
@@ -325,7 +325,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             var response = PipelineResponse.newBuilder();
             int bytes = 0;
             while (!ready.isEmpty()) {
-                var reply = ready.peek().get();
+                var reply = ready.peek().result();
                 if (bytes > 0 && bytes + reply.getSerializedSize() > MESSAGE_BYTES) {
                     break;
                 }

@@ -1,5 +1,7 @@
 package io.aitta.api.grpc;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.MoreCollectors;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
@@ -92,7 +94,7 @@ final class Rpc {
         memory.resize(DecodedSize.of(method.getInputType(), bytes, offset, bytes.length - offset));
         memory.requireOpen();
         try {
-            return prototype.getParserForType().parseFrom(bytes, offset, bytes.length - offset);
+            return prototype().getParserForType().parseFrom(bytes, offset, bytes.length - offset);
         } catch (InvalidProtocolBufferException failure) {
             throw MessageFrame.malformed(failure);
         }
@@ -100,7 +102,11 @@ final class Rpc {
 
     /** Converts a request, such as a {@code DynamicMessage}, to the generated class of its type. */
     Message toGenerated(Message request) {
-        return prototype.newBuilderForType().mergeFrom(request).build();
+        return prototype().newBuilderForType().mergeFrom(request).build();
+    }
+
+    private Message prototype() {
+        return requireNonNull(prototype, "the method is client-streaming");
     }
 
     /** The table that a request names, which may not exist; empty if the request names none. */

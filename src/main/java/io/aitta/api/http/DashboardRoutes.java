@@ -1,5 +1,7 @@
 package io.aitta.api.http;
 
+import static java.util.Objects.requireNonNull;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.security.MessageDigest;
@@ -112,7 +114,7 @@ public final class DashboardRoutes {
                 }
                 byte[] bytes = in.readAllBytes();
                 return new PageFile(
-                        TYPES.get(name.substring(name.lastIndexOf('.') + 1)),
+                        requireNonNull(TYPES.get(name.substring(name.lastIndexOf('.') + 1))),
                         ByteString.fromArrayUnsafe(bytes),
                         EntityTag.create(digest(bytes), false));
             } catch (IOException e) {

@@ -63,6 +63,7 @@ final class KeyCodec {
      */
     private static final Pattern VERSION = Pattern.compile("(\"?)([1-9][0-9]{0,17})\\1");
 
+    @SuppressWarnings("StaticAssignmentOfThrowable") // It is immutable and has no stack trace.
     private static final ApiException NOT_FOUND = ApiException.of(ErrorReason.KEY_NOT_FOUND, "the key does not exist");
 
     private final Method method;

@@ -1,5 +1,7 @@
 package io.aitta.api.keys;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
@@ -78,7 +80,7 @@ public record BatchService(
         var places = new HashMap<ByteString, Integer>();
         for (int i = 0; i < request.getEntriesCount(); i++) {
             KeyValue entry = request.getEntries(i);
-            if (last.get(entry.getKey()) != i) {
+            if (requireNonNull(last.get(entry.getKey())) != i) {
                 continue;
             }
             places.put(entry.getKey(), places.size());
@@ -98,8 +100,8 @@ public record BatchService(
                     var response = MultiSetResponse.newBuilder()
                             .setHeader(routing.now().header(RoutingTable.positions(done)));
                     for (KeyValue entry : request.getEntriesList()) {
-                        response.addWrites(
-                                written(done.get(places.get(entry.getKey())).reply(), call));
+                        int place = requireNonNull(places.get(entry.getKey()));
+                        response.addWrites(written(done.get(place).reply(), call));
                     }
                     return response.build();
                 });

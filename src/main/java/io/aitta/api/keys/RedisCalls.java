@@ -1,5 +1,7 @@
 package io.aitta.api.keys;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
@@ -133,7 +135,7 @@ public record RedisCalls(
 
     private CompletionStage<ExecuteResponse> send(
             RedisCommand invocation, TableRoutes table, ExecuteRequest request, Call call) {
-        var command = DataCommands.find(invocation);
+        var command = requireNonNull(DataCommands.find(invocation));
         var header = request.getHeader();
         var freshness = ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), header, table);
         var redis = RedisRequest.newBuilder()
@@ -170,7 +172,7 @@ public record RedisCalls(
                             return response(header, outcome.getRedis());
                         })
                 .send(partitions, call)
-                .thenCompose(response -> delivered.get().thenApply(sent -> response));
+                .thenCompose(response -> requireNonNull(delivered.get()).thenApply(sent -> response));
     }
 
     private CompletionStage<ExecuteResponse> read(Target target, GetOperation get, ReadFreshness freshness, Call call) {

@@ -1,5 +1,7 @@
 package io.aitta.api.pubsub;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth;
@@ -140,7 +142,7 @@ public final class SubscriberCounts implements Broadcaster.Listener {
          */
         boolean matches(byte[] channel) {
             try {
-                return pattern.matches(channel, () -> {
+                return requireNonNull(pattern).matches(channel, () -> {
                     throw new CancellationException();
                 });
             } catch (CancellationException tooSlow) {
@@ -162,11 +164,16 @@ public final class SubscriberCounts implements Broadcaster.Listener {
             }
         }
 
+        private Map<ByteString, Topic> topicsOf(Subscriber.Kind kind) {
+            return requireNonNull(topics.get(kind));
+        }
+
+        @SuppressWarnings("NonAtomicVolatileUpdate") // Only one thread writes.
         void change(Subscriber subscriber, int count, long maxBytes) {
-            var named = topics.get(subscriber.getKind());
+            var named = topicsOf(subscriber.getKind());
             var name = subscriber.getName();
             boolean isPattern = subscriber.getKind() == Subscriber.Kind.PATTERN;
-            long size = ENTRY_BYTES + subscriber.getSerializedSize() + (isPattern ? PATTERN_BYTES * name.size() : 0);
+            long size = ENTRY_BYTES + subscriber.getSerializedSize() + (isPattern ? (long) PATTERN_BYTES * name.size() : 0);
             var topic = named.get(name);
             var subscribers = new HashMap<Subscriber, Integer>(topic == null ? Map.of() : topic.subscribers());
             if (!subscribers.containsKey(subscriber) && (count < 0 || bytes + size > maxBytes)) {
@@ -185,12 +192,12 @@ public final class SubscriberCounts implements Broadcaster.Listener {
         }
 
         int count(String table, Publication message) {
-            var channel = topics.get(message.getSharded() ? Subscriber.Kind.SHARD : Subscriber.Kind.CHANNEL)
+            var channel = topicsOf(message.getSharded() ? Subscriber.Kind.SHARD : Subscriber.Kind.CHANNEL)
                     .get(message.getChannel());
             int count = channel == null ? 0 : channel.readersOf(table);
             if (!message.getSharded()) {
                 byte[] name = message.getChannel().toByteArray();
-                for (var pattern : topics.get(Subscriber.Kind.PATTERN).values()) {
+                for (var pattern : topicsOf(Subscriber.Kind.PATTERN).values()) {
                     int readers = pattern.readersOf(table);
                     count += readers > 0 && pattern.matches(name) ? readers : 0;
                 }

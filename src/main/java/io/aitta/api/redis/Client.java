@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable;
@@ -161,6 +163,11 @@ public final class Client {
         return caller;
     }
 
+    /** The caller, for a command that only an authenticated client may run. */
+    public Principal authenticatedCaller() {
+        return requireNonNull(caller, "the client has not authenticated");
+    }
+
     public ReadLevel readLevel() {
         return readLevel;
     }
@@ -233,7 +240,7 @@ public final class Client {
 
     void beginCommand(Command command) {
         // CLIENT CACHING holds for the next command other than CLIENT, or for the next transaction.
-        if (tracker != null && !isInTransaction() && !lastCommand.name().equals("client")) {
+        if (tracker != null && !isInTransaction() && !requireNonNull(lastCommand).name().equals("client")) {
             tracker.setHasCachingChoice(false);
         }
         lastCommand = command;
@@ -258,6 +265,10 @@ public final class Client {
         return queued != null;
     }
 
+    private List<Request> queued() {
+        return requireNonNull(queued, "the client is not in a transaction");
+    }
+
     void beginTransaction() {
         queued = new ArrayList<>();
         queuedBytes = 0;
@@ -271,18 +282,18 @@ public final class Client {
         }
         int bytes = request.byteCount + (queuedScripts.add(request.script) ? request.script.getSerializedSize() : 0);
         int limit = request.services.limits().requestBytes();
-        if (queuedBytes + bytes + (long) QUEUED_OVERHEAD_BYTES / 2 * queued.size() > limit) {
+        if (queuedBytes + bytes + (long) QUEUED_OVERHEAD_BYTES / 2 * queued().size() > limit) {
             throw RedisException.tooLarge("the transaction", limit);
         }
         request.isQueued = true;
-        queued.add(request);
+        queued().add(request);
         queuedBytes += bytes;
     }
 
     /** Discards the queued commands because one command was rejected. EXEC will then fail. */
     void failTransaction() {
         hasFailed = true;
-        queued.clear();
+        queued().clear();
     }
 
     boolean hasTransactionFailed() {
@@ -297,16 +308,16 @@ public final class Client {
 
     /** Whether a command without keys is queued. It could be SELECT or AUTH, which change the table or the caller. */
     boolean hasQueuedOptions() {
-        return queued.stream().anyMatch(request -> request.command.keys() == Keys.NONE);
+        return queued().stream().anyMatch(request -> request.command.keys() == Keys.NONE);
     }
 
-    /** Ends the transaction and unwatches all keys. */
+    /** Ends the transaction, if there is one, and unwatches all keys. Returns the commands that were queued. */
     List<Request> endTransaction() {
         var commands = queued;
         queued = null;
         queuedScripts.clear();
         unwatch();
-        return commands;
+        return commands == null ? List.of() : commands;
     }
 
     /** Watches a key in the given state. A key that is already watched keeps its original state. */

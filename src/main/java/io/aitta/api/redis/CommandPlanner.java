@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.api.SlotRule;
@@ -41,7 +43,7 @@ public final class CommandPlanner {
     CommandPlanner(Request request, RedisCommand whole) {
         this.request = request;
         this.whole = whole;
-        command = DataCommands.find(whole);
+        command = requireNonNull(DataCommands.find(whole));
         table = request.tableSettings();
         command.check(whole, table, request.services.node().partitions().nowMillis());
     }

@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
@@ -93,6 +95,7 @@ final class Connection {
     private final Timer readAheadTimer = new Timer(READ_AHEAD_DELAY);
     private @Nullable Cancellable authenticationTimer;
 
+    // Both are null once the connection has stopped.
     private @Nullable RequestReader reader;
     private @Nullable ReplyWriter writer;
     private long lastWriteNanos;
@@ -210,7 +213,7 @@ final class Connection {
     private void evicted(ApiException error) {
         // Send the error only if no reply is pending, or the client would mistake it for the reply to a command that
         // may have run.
-        if (pipeline.isEmpty() && writer.size() == 0) {
+        if (pipeline.isEmpty() && writer().size() == 0) {
             socket.write(("-OOM " + error.message() + "\r\n").getBytes(StandardCharsets.UTF_8));
             close();
         } else {
@@ -248,6 +251,14 @@ final class Connection {
             closeSocket.run();
             services.clients().gone(client);
         }
+    }
+
+    private RequestReader reader() {
+        return requireNonNull(reader, "the connection has stopped");
+    }
+
+    private ReplyWriter writer() {
+        return requireNonNull(writer, "the connection has stopped");
     }
 
     /** Reads commands, starts their steps and writes replies until no more progress is possible. */
@@ -288,7 +299,7 @@ final class Connection {
         // Only reading reveals that a blocked client has disconnected.
         socket.setWantsInput(!client.isClosing && (needsInput || client.waiter != null || mustReadAhead()));
         boolean isOver = client.isClosing || hasInputEnded && needsInput;
-        if (isOver && pipeline.isEmpty() && writer.size() == 0) {
+        if (isOver && pipeline.isEmpty() && writer().size() == 0) {
             if (socket.hasSentAll()) {
                 close();
             } else {
@@ -323,7 +334,7 @@ final class Connection {
 
     private boolean mayResume(Intake intake) {
         return switch (intake) {
-            case THROTTLED -> pipeline.takesCommands(writer.size());
+            case THROTTLED -> pipeline.takesCommands(writer().size());
             case DRAINING -> pipeline.isEmpty();
             case NEEDS_INPUT, SUSPENDED -> false;
         };
@@ -331,20 +342,20 @@ final class Connection {
 
     /** Updates the memory reservation. Returns false if the connection was evicted. */
     private boolean charge() {
-        long input = reader.heldBytes() + (next == null ? 0 : next.byteCount);
+        long input = reader().heldBytes() + (next == null ? 0 : next.byteCount);
         memory.resize(input + pipeline.heldBytes() + client.heldBytes());
         return !account.isClosed();
     }
 
     private Optional<List<byte[]>> nextArguments() throws ProtocolException {
-        reader.setAuthenticated(client.caller != null);
-        var arguments = reader.next();
+        reader().setAuthenticated(client.caller != null);
+        var arguments = reader().next();
         // Stop if the account is closed: an eviction drops the unread chunks, so a later chunk would be parsed as if it
         // followed the last one that was read.
         for (byte[] chunk; arguments.isEmpty() && (chunk = socket.read()) != null && !account.isClosed(); ) {
             services.statistics().add(Total.TOTAL_NET_INPUT_BYTES, chunk.length);
-            reader.add(chunk);
-            arguments = reader.next();
+            reader().add(chunk);
+            arguments = reader().next();
         }
         return arguments;
     }
@@ -353,23 +364,23 @@ final class Connection {
     private Intake readCommands() {
         try {
             for (int begun = 0; !client.isClosing && !account.isClosed(); begun++) {
-                if (!pipeline.takesCommands(writer.size()) || begun == COMMANDS_AT_ONCE) {
+                if (!pipeline.takesCommands(writer().size()) || begun == COMMANDS_AT_ONCE) {
                     return Intake.THROTTLED;
                 }
                 if (next == null && !readNext()) {
                     return Intake.NEEDS_INPUT;
                 }
-                if (next.isPreparing()) {
+                var request = requireNonNull(next);
+                if (request.isPreparing()) {
                     return Intake.SUSPENDED;
                 }
-                if (pipeline.mustDrainBefore(next)) {
+                if (pipeline.mustDrainBefore(request)) {
                     return Intake.DRAINING;
                 }
-                if (!pipeline.tryAdmit(next)) {
+                if (!pipeline.tryAdmit(request)) {
                     capacityTimer.startUnlessRunning();
                     return Intake.SUSPENDED;
                 }
-                var request = next;
                 next = null;
                 pipeline.begin(request);
             }
@@ -399,32 +410,32 @@ final class Connection {
     private void prepare(Request request) {
         request.prepared = ScriptCommands.prepare(request);
         if (request.isPreparing()) {
-            request.prepared.whenComplete((handler, failure) -> wake());
+            requireNonNull(request.prepared).whenComplete((handler, failure) -> wake());
         }
     }
 
     /** Returns false if the connection was evicted in the middle of a reply, so that nothing more may be sent. */
     private boolean writeReplies() {
-        for (Reply output; writer.size() < MESSAGE_BYTES && (output = pipeline.nextOutput(writer)) != null; ) {
+        for (Reply output; writer().size() < MESSAGE_BYTES && (output = pipeline.nextOutput(writer())) != null; ) {
             try {
                 if (memory.bytes() > pipeline.heldBytes() + LARGE_REPLY_BYTES) {
                     // The writer is about to charge this large reply. Release the pipeline's charge for it first, so
                     // that it does not count twice.
                     charge();
                 }
-                output.write(writer);
+                output.write(writer());
             } catch (ApiException evicted) {
                 return false;
             }
         }
-        boolean mayHaveMoreReplies = writer.size() >= MESSAGE_BYTES;
-        if (writer.size() > 0 && socket.hasSentAll()) {
-            byte[] message = writer.take(MESSAGE_BYTES);
+        boolean mayHaveMoreReplies = writer().size() >= MESSAGE_BYTES;
+        if (writer().size() > 0 && socket.hasSentAll()) {
+            byte[] message = writer().take(MESSAGE_BYTES);
             services.statistics().add(Total.TOTAL_NET_OUTPUT_BYTES, message.length);
             lastWriteNanos = System.nanoTime();
             socket.write(message);
         }
-        if (mayHaveMoreReplies || writer.size() > 0) {
+        if (mayHaveMoreReplies || writer().size() > 0) {
             socket.wakeWhenSent();
         }
         return true;

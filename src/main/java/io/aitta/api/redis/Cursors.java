@@ -67,7 +67,7 @@ public final class Cursors {
      * @param scope identifies the table or hash that is scanned
      * @param after the key or field after which the scan continues
      */
-    record Kept(String scope, @Nullable ByteString after) implements CborMessage {
+    record Kept(String scope, ByteString after) implements CborMessage {
         static final Kept NOTHING = new Kept("", ByteString.EMPTY);
     }
 
@@ -112,7 +112,7 @@ public final class Cursors {
 
     /** Remembers a position, and returns its cursor. The cursor is 0 only for {@link Position#START}. */
     public synchronized long keep(String scope, Position position) {
-        long cursor = position.restarts << RESTARTS_AT | position.bucket;
+        long cursor = (long) position.restarts << RESTARTS_AT | position.bucket;
         if (position.after != null) {
             lastNumber = lastNumber % Integer.MAX_VALUE + 1;
             cursor |= lastNumber << NUMBER_AT | hashOf(self) << NODE_AT;

@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RequestContext;
 import java.util.List;
@@ -9,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  * A command of one connection, from when it is read until its reply is written. Confined to the connection's thread.
  */
 final class PendingCommand {
-    final @Nullable RequestContext context;
+    /** Null for a reply that belongs to no command, such as the error for a protocol violation. */
+    private final @Nullable RequestContext context;
     /** The version of the protocol in which the reply is written. */
     final int protocol;
     /** The approximate heap size of the command and its outcomes. */
@@ -53,6 +56,10 @@ final class PendingCommand {
         this.context = context;
         this.protocol = protocol;
         this.heldBytes = bytes;
+    }
+
+    RequestContext context() {
+        return requireNonNull(context, "the reply belongs to no command");
     }
 
     /**

@@ -59,7 +59,7 @@ public final class Permissions {
                             client.address,
                             "redis connection",
                             denied.reason().name(),
-                            denied.getMessage());
+                            String.valueOf(denied.getMessage()));
             client.outbox.disconnect();
         }
     }
@@ -75,9 +75,6 @@ public final class Permissions {
         if (right == Right.OPEN) {
             return;
         }
-        if (client.caller == null) {
-            throw Errors.of(ApiException.of(ErrorReason.NO_TOKEN, "the client has not authenticated"));
-        }
         require(request, caller -> {
             switch (right) {
                 case READ -> caller.require(Role.READ_ONLY, client.table);
@@ -92,8 +89,13 @@ public final class Permissions {
 
     /** @param query checks a permission of the client; throws {@link AccessDenied} if it is missing */
     public void require(Request request, Consumer<Principal> query) {
+        // Read the caller once: Waiter.recheckPermissions calls this on another thread, and RESET clears the caller.
+        var caller = request.client.caller;
+        if (caller == null) {
+            throw Errors.of(ApiException.of(ErrorReason.NO_TOKEN, "the client has not authenticated"));
+        }
         try {
-            query.accept(request.client.caller);
+            query.accept(caller);
         } catch (AccessDenied denied) {
             audit(request.client, request.command.name(), denied);
             throw Errors.of(ApiException.of(denied));
@@ -108,15 +110,16 @@ public final class Permissions {
         var client = request.client;
         protection
                 .audit()
-                .requested(client.caller.name(), client.address, "redis " + request.command.name(), detail, "done");
+                .requested(client.authenticatedCaller().name(), client.address, "redis " + request.command.name(), detail, "done");
     }
 
     private void audit(Client client, String action, AccessDenied denied) {
-        String who = client.caller == null ? "-" : client.caller.name();
+        var caller = client.caller;
+        String who = caller == null ? "-" : caller.name();
         protection
                 .audit()
                 .rejected(
-                        who, client.address, "redis " + action, denied.reason().name(), denied.getMessage());
+                        who, client.address, "redis " + action, denied.reason().name(), String.valueOf(denied.getMessage()));
     }
 
     /** @throws RedisException if the quota of the client's table is exhausted */

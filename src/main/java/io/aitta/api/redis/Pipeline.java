@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Account;
@@ -194,7 +196,7 @@ final class Pipeline {
         runs.add(run);
         heldBytes += run.heldBytes;
         if (rejection == null) {
-            begin(run, plan);
+            begin(run, requireNonNull(plan));
         } else {
             fail(run, rejection);
         }
@@ -314,7 +316,7 @@ final class Pipeline {
     }
 
     private void onGroupDone(PartitionId partition, List<Step> group) {
-        var queue = queues.get(partition);
+        var queue = requireNonNull(queues.get(partition));
         queue.groupIsDone(group);
         for (Step step : group) {
             if (step.isPending()) {
@@ -346,11 +348,12 @@ final class Pipeline {
 
     private void finish(PendingCommand run) {
         try {
+            var plan = requireNonNull(run.plan);
             // Call this before next(), which throws if a step has failed: a script may have published messages before
             // it failed.
-            var published = run.plan.delivered(services.node().pubSub().committed());
-            var invalidated = services.tracking().invalidated(client, run.plan.steps());
-            var following = run.plan.next();
+            var published = plan.delivered(services.node().pubSub().committed());
+            var invalidated = services.tracking().invalidated(client, plan.steps());
+            var following = plan.next();
             if (published == null && invalidated == null) {
                 begin(run, following);
             } else {
@@ -368,9 +371,9 @@ final class Pipeline {
     private void respond(PendingCommand run, Reply reply) {
         responded(run, reply);
         if (run.hasBlocked) {
-            dispatch.recorder.streamDone(run.context);
+            dispatch.recorder.streamDone(run.context());
         } else {
-            dispatch.recorder.done(run.context);
+            dispatch.recorder.done(run.context());
         }
     }
 
@@ -378,15 +381,15 @@ final class Pipeline {
         var error = Errors.of(failure);
         responded(run, Reply.error(error.getMessage()));
         if (run.hasBlocked) {
-            dispatch.recorder.streamFailed(run.context, Errors.toApiException(error));
+            dispatch.recorder.streamFailed(run.context(), Errors.toApiException(error));
         } else {
-            dispatch.recorder.failed(run.context, Errors.toApiException(error));
+            dispatch.recorder.failed(run.context(), Errors.toApiException(error));
         }
     }
 
     private void responded(PendingCommand run, Reply reply) {
         if (run.running != null) {
-            services.statistics().completed(run.running, run.hasBlocked ? 0 : run.context.elapsedNanos(), reply);
+            services.statistics().completed(run.running, run.hasBlocked ? 0 : run.context().elapsedNanos(), reply);
         }
         run.reply = run.isSilent ? Reply.NONE : reply;
         run.earlyOutcomes.close();
@@ -406,10 +409,10 @@ final class Pipeline {
     @Nullable
     Reply nextOutput(ReplyWriter writer) {
         var message = isInsideReply ? null : client.outbox.poll(client.waiter != null);
-        if (message != null || runs.isEmpty() || runs.peek().reply == null) {
+        var run = runs.peek();
+        if (message != null || run == null || run.reply == null) {
             return message;
         }
-        var run = runs.peek();
         var reply = run.reply;
         run.unsentPop = null;
         writer.setProtocol(run.protocol);

@@ -36,8 +36,9 @@ public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
             var replies = new ArrayList<RedisReply>(steps.size());
             for (Step step : steps) {
 
-                if (step.error != null) {
-                    throw Errors.of(step.errorAmong(steps));
+                var error = step.errorAmong(steps);
+                if (error != null) {
+                    throw Errors.of(error);
                 }
                 replies.add(step.reply());
             }

@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.Call;
 import io.aitta.api.RequestRecorder;
@@ -289,7 +291,7 @@ public final class RedisServer {
 
     /** The bound address, with the actual port number if port 0 was configured. */
     public InetSocketAddress address() {
-        return bindings.get(Port.REDIS);
+        return requireNonNull(bindings.get(Port.REDIS));
     }
 
     /** The bound address of the Sentinel port; empty if there is none. */

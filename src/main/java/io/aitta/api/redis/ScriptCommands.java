@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.api.redis.push.Tracker;
@@ -67,9 +69,9 @@ final class ScriptCommands {
 
     static Plan plan(Request request) {
         try {
-            return request.prepared.join().plan(request);
+            return requireNonNull(request.prepared).join().plan(request);
         } catch (CompletionException failure) {
-            throw Errors.of(failure.getCause());
+            throw Errors.of(failure);
         }
     }
 
@@ -82,35 +84,33 @@ final class ScriptCommands {
     }
 
     private static ScriptRegistry.Owner scriptsOf(Request request) {
-        return request.services.scripts().of(request.client.caller.name());
+        return request.services.scripts().of(request.client.authenticatedCaller().name());
     }
 
     private static CompletableFuture<Reply> script(Request request) {
         var scripts = scriptsOf(request);
-        switch (request.word(1)) {
-            case "LOAD":
-                return scripts.load(arguments(request, 1, 1).get(0)).thenApply(Reply::bulk);
-            case "EXISTS":
+        return switch (request.word(1)) {
+            case "LOAD" -> scripts.load(arguments(request, 1, 1).get(0)).thenApply(Reply::bulk);
+            case "EXISTS" -> {
                 if (request.size() - 2 > MAX_SHAS) {
                     throw RedisException.limit("'script|exists' takes at most " + MAX_SHAS + " scripts");
                 }
-                return scripts.exist(arguments(request, 1, MAX_SHAS))
+                yield scripts.exist(arguments(request, 1, MAX_SHAS))
                         .thenApply(flags -> Reply.array(Lists.transform(flags, Reply::value)));
-            case "FLUSH":
+            }
+            case "FLUSH" -> {
                 if (!arguments(request, 0, 1).isEmpty() && !request.word(2).matches("A?SYNC")) {
                     throw new RedisException("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
                 } else if (request.client.isInTransaction()) {
                     throw RedisException.limit("'script|flush' is not possible within a transaction");
                 }
                 request.services.permissions().require(request, caller -> caller.requireEverywhere(Role.READ_WRITE));
-                return scripts.flush().thenApply(done -> Reply.OK);
-            case "KILL":
-                throw new RedisException("NOTBUSY No scripts in execution right now.");
-            case "HELP":
-                return CompletableFuture.completedFuture(Reply.array(Lists.transform(HELP, Reply::status)));
-            default:
-                throw request.unknownSubcommand();
-        }
+                yield scripts.flush().thenApply(done -> Reply.OK);
+            }
+            case "KILL" -> throw new RedisException("NOTBUSY No scripts in execution right now.");
+            case "HELP" -> CompletableFuture.completedFuture(Reply.array(Lists.transform(HELP, Reply::status)));
+            default -> throw request.unknownSubcommand();
+        };
     }
 
     private static List<ByteString> arguments(Request request, int min, int max) {

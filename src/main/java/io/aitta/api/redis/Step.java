@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -54,6 +56,7 @@ public final class Step {
     final @Nullable GetOperation read;
 
     /** The command that this step belongs to; set when the command starts. */
+    @SuppressWarnings("NullAway.Init")
     PendingCommand run;
 
     /** The step's result; null while the step is pending, or if it has failed with {@link #error} instead. */
@@ -136,7 +139,7 @@ public final class Step {
      * split. If some of them succeed and others fail, the step's outcome is unknown.
      */
     synchronized void onWriteReply(WriteReply reply) {
-        run.context.setStages(reply);
+        run.context().setStages(reply);
         if (reply instanceof WriteReply.Done done) {
             outcome = done.decode();
         } else if (reply instanceof Rejection rejection && error == null) {
@@ -176,6 +179,10 @@ public final class Step {
         }
     }
 
+    Outcome outcome() {
+        return requireNonNull(outcome, "the step is pending or has failed");
+    }
+
     boolean isPending() {
         return outcome == null && error == null;
     }
@@ -186,7 +193,7 @@ public final class Step {
 
     boolean mayHaveWritten() {
         return !isRead()
-                && (error == null ? outcome.hasRedis() && !isError(outcome.getRedis()) : error.isOutcomeUnknown());
+                && (error == null ? outcome().hasRedis() && !isError(outcome().getRedis()) : error.isOutcomeUnknown());
     }
 
     /** The reply of a step that has completed. Throws its error. */
@@ -194,10 +201,10 @@ public final class Step {
         if (error != null) {
             throw Errors.of(error);
         }
-        if (outcome.hasRejected()) {
-            throw Errors.of(ApiException.rejectedByReplica(outcome.getRejected()));
+        if (outcome().hasRejected()) {
+            throw Errors.of(ApiException.rejectedByReplica(outcome().getRejected()));
         }
-        return requireNoError(outcome.getRedis());
+        return requireNoError(outcome().getRedis());
     }
 
     public static RedisReply requireNoError(RedisReply reply) {

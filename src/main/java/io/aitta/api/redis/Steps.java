@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
@@ -72,7 +74,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     private CompletableFuture<Void> read(
             List<Step> group, ReadLevel level, long deadlineNanos, boolean acceptsPart, int retries) {
         var partition = group.get(0).partition;
-        var gets = Lists.transform(group, step -> step.read);
+        var gets = Lists.transform(group, step -> requireNonNull(step.read));
         var response = acceptsPart
                 ? partitions.getFirst(partition, gets, level, deadlineNanos)
                 : partitions.get(partition, gets, level, deadlineNanos);

@@ -234,8 +234,8 @@ final class TransactionCommands {
             table = other;
         }
 
-        private int slot() {
-            return slotRule.find(table, keys).orElseThrow(Request::crossSlot);
+        private int slotIn(TableRoutes routes) {
+            return slotRule.find(routes, keys).orElseThrow(Request::crossSlot);
         }
 
         private Plan part(Request command) {
@@ -277,7 +277,7 @@ final class TransactionCommands {
         Plan plan(Runnable succeeded) {
             var request = Scripts.deduplicate(operation).build();
             exec.requireRequestFits(request);
-            var steps = table == null ? List.<Step>of() : List.of(new Step(table, slot(), request, null));
+            var steps = table == null ? List.<Step>of() : List.of(new Step(table, slotIn(table), request, null));
             return new Plan.Keyed(steps, replies -> {
                 var all = replies.isEmpty() ? Replies.array().build() : replies.get(0);
                 if (all.getKind() == RedisReply.Kind.NIL_ARRAY) {

@@ -24,6 +24,8 @@ public final class Waiter implements Plan {
      */
     private final AtomicReference<@Nullable Reply> interruption = new AtomicReference<>();
 
+    /** Set by {@link #block}, before any other thread can find this waiter. */
+    @SuppressWarnings("NullAway.Init")
     private volatile Wait wait;
 
     public Waiter(Request request, Blocking blocking, Plan.Keyed attempt) {
@@ -84,7 +86,7 @@ public final class Waiter implements Plan {
             // Charge the outcome now instead of in the connection's next turn, because one write may wake thousands of
             // readers.
             request.client.collected.resize(step.outcomeHeapBytes());
-            return step.error == null && step.outcome.hasCanceled() ? interruption.get() : attempt.next();
+            return step.error == null && step.outcome().hasCanceled() ? interruption.get() : attempt.next();
         });
     }
 

@@ -1,5 +1,7 @@
 package io.aitta.api.scan;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.scan.SlotReader.Share;
@@ -83,15 +85,15 @@ public final class TableScan {
         return cursor == null;
     }
 
-    /** Where the next read begins; null after the end. */
-    public @Nullable Cursor cursor() {
-        return cursor;
+    /** Where the next read begins. The scan must not {@linkplain #hasEnded have ended}. */
+    public Cursor cursor() {
+        return requireNonNull(cursor, "the scan has ended");
     }
 
     /** Reads the next rows. The list can be empty even if more rows follow. A failed read does not move the cursor. */
     public CompletionStage<List<Row>> read(int maxRows, int maxBytes, long deadlineNanos) {
         Supplier<CompletionStage<List<Row>>> retry = () -> read(maxRows, maxBytes, deadlineNanos);
-        var from = cursor;
+        var from = cursor();
         var rest = new SlotRange(from.slots().first(), range.slots().last());
         var share = from.snapshot().isEmpty() ? reader.firstShareOf(rest) : new Share(from.partition(), from.slots());
         if (share.partition() >= reader.table().partitions()) {

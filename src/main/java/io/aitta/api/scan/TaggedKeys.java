@@ -1,5 +1,7 @@
 package io.aitta.api.scan;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.RoutingTable;
@@ -162,7 +164,7 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
                             Locale.ROOT,
                             "the removal of the keys with the hash tag '%s' ended after %,d of them were removed: %s: %s;"
                                     + " send the same request again to remove the rest",
-                            TextSanitizer.escaped(part.tag()),
+                            TextSanitizer.escaped(requireNonNull(part.tag())),
                             removed,
                             error.reason(),
                             error.message()),

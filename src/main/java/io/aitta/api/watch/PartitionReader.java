@@ -1,5 +1,7 @@
 package io.aitta.api.watch;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.common.PartitionId;
@@ -161,8 +163,8 @@ final class PartitionReader {
      */
     private boolean continues(ChangesReply reply) {
         return reply instanceof ChangesReply.Page page
-                && page.index() >= position.getIndex()
-                && !new Term(position.getTerm()).isOfEarlierRecoveryEpochThan(new Term(page.term()));
+                && page.index() >= position().getIndex()
+                && !new Term(position().getTerm()).isOfEarlierRecoveryEpochThan(new Term(page.term()));
     }
 
     /**
@@ -192,7 +194,7 @@ final class PartitionReader {
         }
         index = Math.min(untilIndex, page.changes().lookedAtTo());
         if (index == untilIndex || bytes >= maxBytes) {
-            if (index < position.getIndex()) {
+            if (index < position().getIndex()) {
                 end.setLastIndex(index);
             }
             end();
@@ -208,11 +210,11 @@ final class PartitionReader {
      * forced recovery.
      */
     private boolean isOfThisHistory(BackupPosition before) {
-        return before.getTableEpoch() == position.getTableEpoch()
+        return before.getTableEpoch() == position().getTableEpoch()
                 && before.getIndex() <= untilIndex
-                && untilIndex <= position.getIndex()
+                && untilIndex <= position().getIndex()
                 && before.getTerm() >= 0
-                && !new Term(before.getTerm()).isOfEarlierRecoveryEpochThan(new Term(position.getTerm()));
+                && !new Term(before.getTerm()).isOfEarlierRecoveryEpochThan(new Term(position().getTerm()));
     }
 
     // ---- all data
@@ -260,6 +262,10 @@ final class PartitionReader {
         return (int) Math.min(RECORD_BYTES, maxBytes);
     }
 
+    private BackupPosition position() {
+        return requireNonNull(position, "no page has arrived yet");
+    }
+
     private void setPosition(long atIndex, long term, long atMillis, SlotRange slots) {
         position = BackupPosition.newBuilder()
                 .setTableEpoch(partition.tableEpoch())
@@ -270,8 +276,8 @@ final class PartitionReader {
     }
 
     private void checkSnapshot(long atIndex) {
-        if (atIndex != position.getIndex()) {
-            throw new IllegalStateException("a reading of " + partition + " as of log index " + position.getIndex()
+        if (atIndex != position().getIndex()) {
+            throw new IllegalStateException("a reading of " + partition + " as of log index " + position().getIndex()
                     + " continued at " + atIndex);
         }
     }
@@ -281,7 +287,7 @@ final class PartitionReader {
                 .setBegin(BackupBegin.newBuilder()
                         .setWhole(whole)
                         .setContinued(next != null)
-                        .setIndex(position.getIndex())
+                        .setIndex(position().getIndex())
                         .setAfterIndex(afterIndex)
                         .setTableEpoch(partition.tableEpoch())
                         .setPartition(partition.partition()))

@@ -91,6 +91,7 @@ final class WatchLocator {
                 : ApiException.of(rejection);
     }
 
+    @SuppressWarnings("CollectionUndefinedEquality") // The futures are compared by identity.
     private CompletableFuture<Response.Kept> where(int partition) {
         var response = new CompletableFuture<Response>();
         pending.add(response);

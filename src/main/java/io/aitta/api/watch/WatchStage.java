@@ -1,5 +1,7 @@
 package io.aitta.api.watch;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Iterables;
 import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
@@ -278,10 +280,11 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         }
 
         private void begin(PartitionWatch watch) {
-            var entries = watch.unsent.entries();
+            var unsent = requireNonNull(watch.unsent);
+            var entries = unsent.entries();
             int split = Iterables.indexOf(entries, entry -> entry.changes().hasSplit());
             if (split < 0) {
-                watch.position = watch.position.at(watch.unsent.lookedAtTo());
+                watch.position = watch.position.at(unsent.lookedAtTo());
             } else {
                 // Drop the entries after the split. The parent's new position reads them again, unless all watched
                 // slots have moved to the child.
@@ -294,7 +297,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 memory.add(-PARTITION_BYTES);
             }
             parts.addAll(WatchEvents.responses(watch.position.partition(), entries));
-            partsBytes = watch.unsent.bytes();
+            partsBytes = unsent.bytes();
             readyBytes -= partsBytes;
             watch.unsent = null;
         }

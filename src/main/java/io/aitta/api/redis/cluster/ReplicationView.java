@@ -1,5 +1,7 @@
 package io.aitta.api.redis.cluster;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.api.RoutingTable;
 import io.aitta.api.redis.Client;
 import io.aitta.api.redis.Databases;
@@ -77,6 +79,11 @@ public record ReplicationView(
         return new ReplicationView(master, listed, allAreMasters, isCluster);
     }
 
+    /** The master of a view that is known to have one. */
+    Member knownMaster() {
+        return requireNonNull(master, "the table has no reachable voter");
+    }
+
     public boolean isReplica(Request request) {
         return !allAreMasters
                 && master != null
@@ -90,7 +97,7 @@ public record ReplicationView(
     public static Plan role(Request request) {
         var view = of(request);
         if (view.isReplica(request)) {
-            return Reply.of(List.of("slave", view.master.host(), view.master.port(), "connected", OFFSET));
+            return Reply.of(List.of("slave", view.knownMaster().host(), view.knownMaster().port(), "connected", OFFSET));
         }
         var replicas = view.replicas.stream()
                 .map(replica -> List.of(replica.host(), "" + replica.port(), "" + OFFSET))
@@ -103,8 +110,8 @@ public record ReplicationView(
         var lines = new LinkedHashMap<String, Object>();
         if (isReplica(request)) {
             lines.put("role", "slave");
-            lines.put("master_host", master.host());
-            lines.put("master_port", master.port());
+            lines.put("master_host", knownMaster().host());
+            lines.put("master_port", knownMaster().port());
             lines.put("master_link_status", "up");
             lines.put("master_sync_in_progress", 0);
             lines.put("slave_repl_offset", OFFSET);

@@ -64,7 +64,10 @@ public final class Sentinel {
     private void announce(RoutingTable routing, Audience to) {
         var master =
                 ReplicationView.of(routing, tableOf(to.name()), to.isExternal()).master();
-        var old = master == null ? null : announced.put(to, master);
+        if (master == null) {
+            return;
+        }
+        var old = announced.put(to, master);
         if (old != null && !old.equals(master)) {
             String text = to.name() + " " + old.host() + " " + old.port() + " " + master.host() + " " + master.port();
             var message = Publication.newBuilder()
@@ -130,7 +133,7 @@ public final class Sentinel {
                 if (!routing.hasTable(tableOf(request.text(2)))) {
                     yield Reply.NIL_ARRAY;
                 }
-                var master = view(request, routing).master();
+                var master = view(request, routing).knownMaster();
                 requireMajority(routing);
                 yield Reply.of(List.of(master.host(), "" + master.port()));
             }
@@ -141,7 +144,7 @@ public final class Sentinel {
             case "REPLICAS", "SLAVES" -> {
                 var view = view(request, routing);
                 yield Reply.of(view.replicas().stream()
-                        .map(replica -> replica(replica, view.master()))
+                        .map(replica -> replica(replica, view.knownMaster()))
                         .toList());
             }
             case "SENTINELS" -> {
@@ -212,7 +215,7 @@ public final class Sentinel {
     private static Map<String, String> master(Request request, RoutingTable routing, String name) {
         var view = ReplicationView.of(request, routing, tableOf(name));
         long others = others(request, routing).count();
-        var fields = instance(name, view.master(), routing.isCutOff() ? "s_down,master" : "master");
+        var fields = instance(name, view.knownMaster(), routing.isCutOff() ? "s_down,master" : "master");
         fields.put("role-reported", "master");
         fields.put("num-slaves", "" + view.replicas().size());
         fields.put("num-other-sentinels", "" + others);
@@ -236,7 +239,7 @@ public final class Sentinel {
      */
     private static Plan failover(Request request, RoutingTable routing) {
         var services = request.services;
-        var master = view(request, routing).master();
+        var master = view(request, routing).knownMaster();
         String table = Databases.settingsTableOf(routing, tableOf(request.text(2)));
         services.permissions().require(request, caller -> caller.requireEverywhere(io.aitta.security.Role.ADMIN));
         int partition = routing.table(table).slots().partitionOfSlot(0);

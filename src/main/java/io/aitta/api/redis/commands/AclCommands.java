@@ -34,7 +34,7 @@ public final class AclCommands {
                 yield Reply.bulk(
                         isOpen
                                 ? ConnectionCommands.DEFAULT_USER
-                                : request.client.caller().name());
+                                : request.client.authenticatedCaller().name());
             }
             case "USERS" -> list(request, ConnectionCommands.DEFAULT_USER, User::getName);
             case "LIST" -> list(request, "user default on nopass ~* &* +@all", AclCommands::rules);

@@ -1,5 +1,7 @@
 package io.aitta.api.redis.commands;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
@@ -104,7 +106,7 @@ public final class SlowLogCommands {
     }
 
     private static Reply reply(Request request, SlowLog.Entry entry) {
-        var command = entry.command();
+        var command = requireNonNull(entry.command());
         request.client
                 .collected()
                 .require(ENTRY_BYTES

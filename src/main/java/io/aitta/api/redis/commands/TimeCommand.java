@@ -46,7 +46,7 @@ public final class TimeCommand {
         var client = request.client;
         if (client.readLevel() != ReadLevel.STRONG
                 || !request.routes().hasTable(client.table())
-                || !client.caller().has(Role.READ_ONLY, client.table())) {
+                || !client.may(Role.READ_ONLY, client.table())) {
             return Optional.empty();
         }
         var table = request.routes().table(client.table());

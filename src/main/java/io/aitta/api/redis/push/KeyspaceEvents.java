@@ -1,5 +1,7 @@
 package io.aitta.api.redis.push;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.base.CharMatcher;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
@@ -43,7 +45,7 @@ public record KeyspaceEvents(String flags) {
         }
         return settings.keySet().stream()
                 .filter(table -> {
-                    var events = settings.get(Databases.settingsTableOf(settings::containsKey, table));
+                    var events = requireNonNull(settings.get(Databases.settingsTableOf(settings::containsKey, table)));
                     return events.isEnabled() && events.has('x');
                 })
                 .collect(Collectors.toSet());

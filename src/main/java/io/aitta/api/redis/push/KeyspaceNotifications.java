@@ -151,6 +151,8 @@ public final class KeyspaceNotifications {
     private final class Table implements TableFeed.Listener {
         final String name;
         final TableFeed feed;
+        /** Set by {@link #update}, before the feed starts. */
+        @SuppressWarnings("NullAway.Init")
         private volatile KeyspaceEvents events;
 
         Table(TableRoutes table) {

@@ -105,6 +105,7 @@ public final class Outbox {
         return isDisconnected;
     }
 
+    @SuppressWarnings("NonAtomicVolatileUpdate") // Only the connection's thread writes.
     public void commandBegun() {
         commandsBegun++;
     }

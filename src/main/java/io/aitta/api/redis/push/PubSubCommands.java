@@ -68,7 +68,7 @@ public final class PubSubCommands {
             var ready = services.node()
                     .broadcaster()
                     .joined()
-                    .thenCombine(services.subscriptions().counted(), (joined, counted) -> joined);
+                    .thenCombine(services.subscriptions().counted(), (joined, counted) -> (Void) null);
             if (request.from(1).stream()
                     .map(request.client.subscriptions(kind)::get)
                     .anyMatch(subscription -> subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX))) {
@@ -89,7 +89,7 @@ public final class PubSubCommands {
     public static Subscriber readerOf(Request request) {
         var reader = Subscriber.newBuilder();
         try {
-            request.client.caller().requireEverywhere(Role.READ_ONLY);
+            request.client.authenticatedCaller().requireEverywhere(Role.READ_ONLY);
             reader.setReadsAllTables(true);
         } catch (AccessDenied onlySome) {
             Stream.concat(

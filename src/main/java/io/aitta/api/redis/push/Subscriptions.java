@@ -1,5 +1,7 @@
 package io.aitta.api.redis.push;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.api.pubsub.SubscriberCounts;
@@ -53,6 +55,10 @@ public final class Subscriptions {
         }
     }
 
+    private Map<ByteString, Set<Subscription>> ofKind(Kind kind) {
+        return requireNonNull(byName.get(kind));
+    }
+
     /** @param reader says which tables the client may read */
     void add(Client client, Kind kind, ByteString name, Subscriber reader) {
         if (client.subscriptions(kind).containsKey(name)) {
@@ -63,7 +69,7 @@ public final class Subscriptions {
         client.subscriptions(kind).put(name, subscription);
         counts.ifPresent(all -> all.change(subscription.counted, 1));
         toKeyspace.addAndGet(subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX) ? 1 : 0);
-        byName.get(kind).compute(name, (same, others) -> {
+        ofKind(kind).compute(name, (same, others) -> {
             Set<Subscription> all = others == null ? ConcurrentHashMap.newKeySet(1) : others;
             all.add(subscription);
             return all;
@@ -75,7 +81,7 @@ public final class Subscriptions {
         counts.ifPresent(all -> all.change(subscription.counted, -1));
         subscription.client.subscriptionMemory().add(-subscription.heapBytes());
         toKeyspace.addAndGet(subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX) ? -1 : 0);
-        byName.get(subscription.kind).computeIfPresent(subscription.name, (name, all) -> {
+        ofKind(subscription.kind).computeIfPresent(subscription.name, (name, all) -> {
             all.remove(subscription);
             return all.isEmpty() ? null : all;
         });
@@ -111,7 +117,7 @@ public final class Subscriptions {
     int disconnectFromKeyspace(String table) {
         var prefixes = ReservedChannels.keyspacePrefixes(Databases.labelOf(table));
         var clients = Stream.of(Kind.CHANNEL, Kind.PATTERN)
-                .flatMap(kind -> byName.get(kind).values().stream())
+                .flatMap(kind -> ofKind(kind).values().stream())
                 .flatMap(same -> readers(table, same).stream())
                 .filter(subscription -> prefixes.stream().anyMatch(subscription::mayMatch))
                 .map(subscription -> subscription.client)
@@ -131,7 +137,7 @@ public final class Subscriptions {
         var receivers = toChannel(table, message);
         if (!message.getSharded()) {
             byte[] channel = message.getChannel().toByteArray();
-            for (var ofPattern : byName.get(Kind.PATTERN).values()) {
+            for (var ofPattern : ofKind(Kind.PATTERN).values()) {
                 if (matches(table, ofPattern, channel)) {
                     receivers.addAll(readers(table, ofPattern));
                 }
@@ -150,7 +156,7 @@ public final class Subscriptions {
         var any = Iterables.getFirst(ofPattern, null);
         try {
             return any != null
-                    && any.pattern.matches(channel, () -> {
+                    && requireNonNull(any.pattern).matches(channel, () -> {
                         throw new CancellationException();
                     });
         } catch (CancellationException tooSlow) {
@@ -161,7 +167,7 @@ public final class Subscriptions {
 
     /** The channel or shard channel subscriptions that would get a message. Pattern subscriptions are left out. */
     public List<Subscription> toChannel(String table, Publication message) {
-        var channels = byName.get(message.getSharded() ? Kind.SHARD : Kind.CHANNEL);
+        var channels = ofKind(message.getSharded() ? Kind.SHARD : Kind.CHANNEL);
         return readers(table, channels.getOrDefault(message.getChannel(), Set.of()));
     }
 
@@ -173,12 +179,12 @@ public final class Subscriptions {
 
     /** The channels or patterns that have at least one subscriber whose selected table the viewer may read. */
     Stream<ByteString> names(Kind kind, Predicate<String> viewerMayRead) {
-        return byName.get(kind).entrySet().stream()
+        return ofKind(kind).entrySet().stream()
                 .filter(named -> named.getValue().stream().anyMatch(other -> viewerMayRead.test(other.client.table())))
                 .map(Map.Entry::getKey);
     }
 
     public int count(Kind kind) {
-        return byName.get(kind).size();
+        return ofKind(kind).size();
     }
 }

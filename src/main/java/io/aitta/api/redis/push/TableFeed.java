@@ -1,5 +1,7 @@
 package io.aitta.api.redis.push;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.redis.RedisServer;
@@ -159,7 +161,7 @@ final class TableFeed {
      * writes.
      */
     private synchronized void followChild(PartitionId parent, PartitionId child, long splitIndex) {
-        add(child, feeds.get(parent).currentAtNanos()).ifPresent(feed -> feed.startAfter(splitIndex));
+        add(child, requireNonNull(feeds.get(parent)).currentAtNanos()).ifPresent(feed -> feed.startAfter(splitIndex));
     }
 
     synchronized void close() {

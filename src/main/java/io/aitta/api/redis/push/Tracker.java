@@ -42,6 +42,7 @@ public final class Tracker {
     final NavigableSet<ByteString> prefixes = new TreeSet<>(ByteString.unsignedLexicographicalComparator());
 
     /** Gets the invalidations: the client itself, unless it has chosen another with REDIRECT. */
+    @SuppressWarnings("NullAway.Init") // Tracking.start sets it.
     volatile Client receiver;
     /** The client id that was given with REDIRECT; 0 without REDIRECT. */
     volatile long redirectId;

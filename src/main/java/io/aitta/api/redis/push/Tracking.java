@@ -17,7 +17,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -266,7 +265,7 @@ public final class Tracking {
         /** The subset of {@link #trackers} that is in BCAST mode. */
         final Set<Tracker> broadcastTo = new HashSet<>();
 
-        final List<Wait> waits = new LinkedList<>();
+        final List<Wait> waits = new ArrayList<>();
         private final Map<PartitionId, Long> reached = new HashMap<>();
 
         Table(TableRoutes routes) {

@@ -87,6 +87,7 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     }
 
     private final class Poller implements RoundExecutor.Poller, IoHandlerContext {
+        @SuppressWarnings("NullAway.Init") // Each poll sets it first.
         private BooleanSupplier mayBlock;
 
         @Override

@@ -1,6 +1,7 @@
 package io.aitta.backup;
 
 import static io.aitta.backup.PartitionBackup.SEGMENT_BYTES;
+import static java.util.Objects.requireNonNull;
 
 import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupRepository.Begun;
@@ -310,7 +311,7 @@ public final class BackupCreator {
                         .filter(partition -> partition.getTable().equals(table.getName()) && isDue(partition))
                         .forEach(partition -> started.put(partition, start(table, partition))));
                 for (var copy : started.entrySet()) {
-                    files.get(copy.getKey().getTable()).put(copy.getKey().getPartition(), await(copy.getValue()));
+                    filesOf(copy.getKey().getTable()).put(copy.getKey().getPartition(), await(copy.getValue()));
                     progressNanos = System.nanoTime();
                 }
                 var copied = tables.stream().map(this::backupOf).toList();
@@ -323,12 +324,17 @@ public final class BackupCreator {
             }
         }
 
+        /** The files that were written so far for one of the backup's tables, by partition. */
+        private SortedMap<Integer, PartitionFile> filesOf(String table) {
+            return requireNonNull(files.get(table));
+        }
+
         private TableBackup backupOf(Table table) {
-            return TableBackup.of(table, List.copyOf(files.get(table.getName()).values()));
+            return TableBackup.of(table, List.copyOf(filesOf(table.getName()).values()));
         }
 
         private boolean isDue(Partition partition) {
-            var done = files.get(partition.getTable());
+            var done = filesOf(partition.getTable());
             return (!partition.hasParent() || done.containsKey(partition.getParent()))
                     && done.values().stream().noneMatch(file -> file.slots().contains(partition.getFirstSlot()));
         }
@@ -336,7 +342,7 @@ public final class BackupCreator {
         private Future<PartitionFile> start(Table table, Partition partition) {
             int id = partition.getPartition();
             var newest = earlier.newest(table.getName(), table.getCreatedEpoch(), id);
-            var parent = Optional.ofNullable(files.get(table.getName()).get(partition.getParent()))
+            var parent = Optional.ofNullable(filesOf(table.getName()).get(partition.getParent()))
                     .filter(file -> file.splits().containsKey(id))
                     .map(file -> new Link(begun.directory(), backupOf(table), file));
             return pool.submit(

@@ -1,5 +1,7 @@
 package io.aitta.backup;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.LogBatch.Header;
 import java.io.BufferedInputStream;
@@ -196,7 +198,7 @@ public final class BackupLog {
     /** @throws Corrupt if the batch is missing or corrupt */
     Header header(Listing listing, long sequence) throws IOException {
         try (var reader = new Reader(listing, sequence, sequence)) {
-            return reader.next().header();
+            return requireNonNull(reader.next()).header();
         }
     }
 

@@ -11,7 +11,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The progress of a backup, aggregated across its threads. Thread-safe.
@@ -124,7 +123,7 @@ public final class BackupProgress {
          * @param isIncremental true for an incremental backup. In a full backup, changes only serve to make the rows
          *     consistent, and say nothing about the progress
          */
-        void read(@Nullable BackupBegin begin, BackupRecord record, long fileBytes, boolean isIncremental) {
+        void read(BackupBegin begin, BackupRecord record, long fileBytes, boolean isIncremental) {
             if (record.hasBegin() && begin.getWhole() && !begin.getContinued()) {
                 firstPosition = NONE;
             }

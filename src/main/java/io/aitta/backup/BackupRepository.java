@@ -14,7 +14,6 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The numbered backups of one cluster, in a directory or in S3. A backup may hold only the changes since earlier ones.
@@ -54,7 +53,7 @@ public final class BackupRepository implements Closeable {
             boolean full,
             Manifest.Scope scope,
             List<TableBackup> tables,
-            @Nullable BackupFormat format) {
+            BackupFormat format) {
         Begun {
             format = format == null ? BackupFormat.SINGLE_FILE : format;
         }

@@ -1,5 +1,7 @@
 package io.aitta.backup;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.ContinuousBackup.Tuning;
 import io.aitta.backup.LogBatch.Checkpoint;
@@ -94,10 +96,14 @@ final class ChangeShipper implements AutoCloseable {
         this.poller = new PartitionPoller(source, tuning.batchBytes(), tuning.maxAlwaysRead(), warnings);
     }
 
-    /** The end of the log; null before the first successful {@link #ship}. */
-    @Nullable
+    /** Whether a batch has been read or written, so that the end of the log is known. */
+    boolean hasProgress() {
+        return progress != null;
+    }
+
+    /** The end of the log. Must only be called if the shipper {@link #hasProgress}. */
     Progress progress() {
-        return progress;
+        return requireNonNull(progress, "no batch has been read or written");
     }
 
     /** Adds users and scripts to the next batch. */
@@ -175,7 +181,7 @@ final class ChangeShipper implements AutoCloseable {
             }
         });
         for (Stream stream : header.streams()) {
-            var positions = tables.get(stream.table()).positions();
+            var positions = requireNonNull(tables.get(stream.table())).positions();
             positions.put(stream.partition(), stream.end());
             stream.splits()
                     .forEach((child, index) -> positions.put(
@@ -186,7 +192,7 @@ final class ChangeShipper implements AutoCloseable {
         }
         logBytes = header.bytesBefore() + batch.bytes();
         nextSequence = header.sequence() + 1;
-        progress = new Progress(header, header.checkpoint().orElseGet(() -> progress.checkpoint()));
+        progress = new Progress(header, header.checkpoint().orElseGet(() -> progress().checkpoint()));
     }
 
     private long shippedUntil(String table) {
@@ -276,8 +282,10 @@ final class ChangeShipper implements AutoCloseable {
             if (attached.isEmpty() && !startsLog) {
                 return Optional.empty();
             }
-            attached.forEach((name, positions) ->
-                    followed.put(name, new LoggedTable(followed.get(name).definition(), nextSequence, positions)));
+            attached.forEach((name, positions) -> {
+                var definition = requireNonNull(followed.get(name)).definition();
+                followed.put(name, new LoggedTable(definition, nextSequence, positions));
+            });
             stillLost.removeAll(attached.keySet());
             long from = attached.keySet().stream()
                     .mapToLong(ChangeShipper.this::shippedUntil)
@@ -295,9 +303,9 @@ final class ChangeShipper implements AutoCloseable {
                 if (stillLost.contains(table.name())) {
                     behind.put(table.name(), shippedUntil(table.name()));
                 } else {
+                    Table inCluster = requireNonNull(current.get(table.name()));
                     table.positions()
-                            .forEach((partition, position) ->
-                                    requests.add(new Request(current.get(table.name()), partition, position)));
+                            .forEach((partition, position) -> requests.add(new Request(inCluster, partition, position)));
                 }
             }
             var outcomes = poller.poll(requests);
@@ -349,7 +357,7 @@ final class ChangeShipper implements AutoCloseable {
             if (needsCheckpoint || !changes.isEmpty() || !followed.equals(tables)) {
                 return true;
             }
-            Header newest = progress.newest();
+            Header newest = progress().newest();
             return !newest.streams().isEmpty()
                     || !newest.behind().equals(behind)
                     || Math.abs(now - newest.readMillis())
@@ -359,13 +367,13 @@ final class ChangeShipper implements AutoCloseable {
         private LogBatch batch(Optional<Gap> gap, @Nullable ClusterData offered) throws IOException {
             boolean startsGroup = needsCheckpoint
                     || gap.isPresent()
-                    || Math.abs(now - progress.newest().groupMillis())
+                    || Math.abs(now - progress().newest().groupMillis())
                             >= tuning.groupAge().toMillis()
                     || logBytes - logBytesBeforeGroup >= tuning.groupBytes();
             var header = new Header(
                     nextSequence,
-                    startsGroup ? nextSequence : progress.newest().group(),
-                    startsGroup ? now : progress.newest().groupMillis(),
+                    startsGroup ? nextSequence : progress().newest().group(),
+                    startsGroup ? now : progress().newest().groupMillis(),
                     now,
                     behind,
                     topology.getEpoch(),

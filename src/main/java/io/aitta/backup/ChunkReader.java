@@ -1,5 +1,7 @@
 package io.aitta.backup;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.Manifest.PartitionFile;
@@ -166,7 +168,7 @@ public final class ChunkReader implements AutoCloseable {
             // Reading verifies the checksums.
         }
         var segment = new Segment(number, !begin.getWhole(), counted, at, Long.toHexString(whole.getValue()));
-        return new Summary(segment, begin, end);
+        return new Summary(segment, begin, requireNonNull(end));
     }
 
     private BackupRecord record() throws IOException {

@@ -248,7 +248,7 @@ public final class ContinuousBackup implements AutoCloseable {
         if (failure instanceof AittaException ofCluster) {
             return ofCluster.messageWithReason();
         }
-        return failure instanceof BackupException ? failure.getMessage() : failure.toString();
+        return failure instanceof BackupException ? String.valueOf(failure.getMessage()) : failure.toString();
     }
 
     /** Returns false if the backup was stopped. */
@@ -265,7 +265,13 @@ public final class ContinuousBackup implements AutoCloseable {
 
     /** Ships one batch. It must have succeeded once before any other task runs. */
     boolean ship() throws IOException {
-        return shipper.ship();
+        boolean hasMore = shipper.ship();
+        // If another process has written the log's first batch meanwhile, the shipper does not know the end of the log
+        // yet, which the other tasks need.
+        while (!shipper.hasProgress()) {
+            hasMore = shipper.ship();
+        }
+        return hasMore;
     }
 
     /** Merges the groups of the log that are complete. */

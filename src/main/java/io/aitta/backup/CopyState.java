@@ -1,5 +1,7 @@
 package io.aitta.backup;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.ChunkReader.Summary;
@@ -64,7 +66,7 @@ final class CopyState {
     }
 
     private boolean lacksChanges() {
-        return target == null ? base.isPresent() : !reached.equals(target.getPosition());
+        return target == null ? base.isPresent() : !target.getPosition().equals(reached);
     }
 
     /**
@@ -140,6 +142,8 @@ final class CopyState {
 
     /** Describes the result. Only valid if it {@link #isComplete}. */
     PartitionFile file() {
+        requireNonNull(target, "no segment was added");
+        requireNonNull(reached, "no segment was added");
         return new PartitionFile(
                 partition,
                 new SlotRange(target.getFirstSlot(), target.getLastSlot()),

@@ -3,6 +3,7 @@ package io.aitta.backup;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
+import static java.util.Objects.requireNonNull;
 
 import io.aitta.config.DataDirectory;
 import io.aitta.config.Directories;
@@ -76,8 +77,8 @@ record DirectoryStorage(Path root) implements BackupStorage {
                 out.force(true);
                 DurableFile.rename(part, file);
                 // The directories above it may be new too.
-                for (Path below = file.getParent(); !below.equals(root); below = below.getParent()) {
-                    DurableFile.syncDirectory(below.getParent());
+                for (Path below = parentOf(file); !below.equals(root); below = parentOf(below)) {
+                    DurableFile.syncDirectory(parentOf(below));
                 }
                 return true;
             }
@@ -94,7 +95,12 @@ record DirectoryStorage(Path root) implements BackupStorage {
     public void delete(String name) throws IOException {
         Path file = root.resolve(name);
         Files.deleteIfExists(file);
-        DurableFile.syncDirectory(file.getParent());
+        DurableFile.syncDirectory(parentOf(file));
+    }
+
+    /** The parent of a path below the root. */
+    private static Path parentOf(Path path) {
+        return requireNonNull(path.getParent());
     }
 
     @Override

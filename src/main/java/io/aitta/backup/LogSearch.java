@@ -1,5 +1,7 @@
 package io.aitta.backup;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.LogBatch.Header;
@@ -108,7 +110,11 @@ public final class LogSearch {
     private final Map<Finding, Finding> accidents = new HashMap<>();
 
     private List<LoggedTable> tables = List.of();
+
+    /** The header of the batch that was searched last. Only read once {@link #tables} has entries. */
+    @SuppressWarnings("NullAway.Init")
     private Header previous;
+
     private long fromMillis;
     private long toMillis;
 
@@ -248,7 +254,8 @@ public final class LogSearch {
             Finding like = part.inSecond(0);
             Long before = lastMillis.put(like, part.millis());
             if (before != null && part.millis() - before <= SAME_ACCIDENT_MILLIS) {
-                all.set(positions.get(like), all.get(positions.get(like)).plus(part));
+                int position = requireNonNull(positions.get(like));
+                all.set(position, all.get(position).plus(part));
             } else {
                 positions.put(like, all.size());
                 all.add(part);

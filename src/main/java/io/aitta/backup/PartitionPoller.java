@@ -182,9 +182,9 @@ final class PartitionPoller implements AutoCloseable {
         // may have a few new partitions.
         List<Optional<String>> lists = sizes.size() > 1 && requests.size() < MAX_LISTED - PARALLEL
                 ? List.of(Optional.empty())
-                : sizes.keySet().stream()
-                        .filter(table -> sizes.get(table) > 1)
-                        .map(Optional::of)
+                : sizes.entrySet().stream()
+                        .filter(size -> size.getValue() > 1)
+                        .map(size -> Optional.of(size.getKey()))
                         .toList();
         var live = new HashMap<Id, Partition>();
         try {
@@ -327,9 +327,10 @@ final class PartitionPoller implements AutoCloseable {
             Thread.currentThread().interrupt();
             throw new BackupException("interrupted", e);
         } catch (ExecutionException e) {
-            Throwables.throwIfInstanceOf(e.getCause(), IOException.class);
-            Throwables.throwIfUnchecked(e.getCause());
-            throw new IllegalStateException(e.getCause());
+            Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+            Throwables.throwIfInstanceOf(cause, IOException.class);
+            Throwables.throwIfUnchecked(cause);
+            throw new IllegalStateException(cause);
         }
     }
 

@@ -35,6 +35,7 @@ final class BenchLoop {
     /**
      * Sends batches. Loops instead of recursing, which would overflow the stack when responses arrive synchronously.
      */
+    @SuppressWarnings("NonAtomicVolatileUpdate") // Only one thread at a time sends a batch.
     void next() {
         do {
             long now = System.nanoTime();

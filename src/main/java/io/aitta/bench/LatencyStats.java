@@ -1,5 +1,7 @@
 package io.aitta.bench;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.bench.BenchReport.Latencies;
 import io.aitta.bench.Workload.Kind;
 import java.util.EnumMap;
@@ -35,7 +37,7 @@ final class LatencyStats {
     }
 
     void done(Kind kind, long nanos) {
-        recorders.get(kind).recordValue(Math.max(0, TimeUnit.NANOSECONDS.toMicros(nanos)));
+        requireNonNull(recorders.get(kind)).recordValue(Math.max(0, TimeUnit.NANOSECONDS.toMicros(nanos)));
         succeeded.increment();
     }
 
@@ -65,7 +67,7 @@ final class LatencyStats {
         var all = new Histogram(DIGITS);
         recorders.forEach((kind, recorder) -> {
             Histogram interval = recorder.getIntervalHistogram();
-            totals.get(kind).add(interval);
+            requireNonNull(totals.get(kind)).add(interval);
             all.add(interval);
         });
         return Latencies.of(all);

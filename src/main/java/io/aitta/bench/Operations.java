@@ -190,7 +190,8 @@ final class Operations {
     }
 
     private static String reason(Throwable failure) {
-        Throwable cause = failure instanceof CompletionException wrapped ? wrapped.getCause() : failure;
+        Throwable cause =
+                failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
         if (cause instanceof AittaException known) {
             return known.reason().name();
         }

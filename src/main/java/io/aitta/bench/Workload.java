@@ -23,6 +23,7 @@ public enum Workload {
     private final String description;
     private final Distribution distribution;
     /** The cumulative percentages, by {@link Kind}. */
+    @SuppressWarnings("ImmutableEnumChecker") // Only the constructor writes to the array.
     private final int[] below = new int[Kind.values().length];
 
     private final boolean reading;

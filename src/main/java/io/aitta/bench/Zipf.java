@@ -39,7 +39,7 @@ final class Zipf {
             double u = integralOfAll + random.nextDouble() * (INTEGRAL_OF_FIRST - integralOfAll);
             double x = integralInverse(u);
             long k = Math.max(1, Math.min(ranks, (long) (x + 0.5)));
-            if (k - x <= S || u >= integral(k + 0.5) - height(k)) {
+            if (k - x <= S || u >= integral(k + 0.5) - height((double) k)) {
                 return k;
             }
         }

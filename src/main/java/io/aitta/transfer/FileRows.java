@@ -69,7 +69,7 @@ public record FileRows(InputStream in, RowFormat format) implements Pump.Source<
             }
             pump.write(new Line(reader.line(), rowsBefore), row);
         } catch (Row.InvalidRowException e) {
-            pump.invalid(new Line(reader.line(), rowsBefore), e.getMessage());
+            pump.invalid(new Line(reader.line(), rowsBefore), String.valueOf(e.getMessage()));
         }
         return true;
     }

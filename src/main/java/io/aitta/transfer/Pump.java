@@ -79,7 +79,7 @@ public final class Pump<O> {
     private @Nullable O lastOrigin;
 
     /** What {@link #lastOrigin} has added to the totals. It is taken back if a later row with that origin fails. */
-    private Totals lastCount;
+    private Totals lastCount = Totals.NONE;
 
     /**
      * Whether a failure was not skipped. The pump then stops, and the checkpoint must not advance past the failed row.
@@ -228,7 +228,7 @@ public final class Pump<O> {
     private void settled(O origin, Row row, Boolean written, @Nullable AittaException error) {
         keys.remove(row.key());
         if (error != null) {
-            fail(new Failure<>(origin, row.offset(), error.getMessage(), Optional.of(error)));
+            fail(new Failure<>(origin, row.offset(), String.valueOf(error.getMessage()), Optional.of(error)));
             return;
         }
         if (!origin.equals(lastOrigin)) {

@@ -86,7 +86,7 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
 
     /** The approximate size of the row in memory. */
     public long bytes() {
-        long bytes = key.size() + 48;
+        long bytes = key.size() + 48L;
         for (Element element : elements) {
             bytes += element.bytes();
         }

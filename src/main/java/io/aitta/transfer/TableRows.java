@@ -37,7 +37,9 @@ public record TableRows(
         while (true) {
             ScanPage page = await(coming, cursor, pump);
             cursor = page.cursor();
-            coming = page.isLast() ? null : pages.apply(cursor);
+            if (!page.isLast()) {
+                coming = pages.apply(cursor);
+            }
             page.entries().forEach(entry -> read(entry, row -> pump.write(new Object(), row)));
             if (page.isLast()) {
                 // No checkpoint: the empty cursor of the last page would mean the beginning.

@@ -519,6 +519,22 @@ class ContinuousBackupTest extends BackupFixture {
     }
 
     @Test
+    void aBackupContinuesTheLogThatAnotherProcessHasStartedAtTheSameTime() throws Exception {
+        restart(source);
+        var options = new ContinuousBackup.Options(scope, Duration.ofMillis(20), retention);
+        try (var other = new ContinuousBackup(new BackupRepository(faultyStorage()), source, options, new Events())) {
+            // A FutureTask runs only once.
+            var firstBatch = new FutureTask<Boolean>(other::ship);
+            source.beforeRead = request -> firstBatch.run();
+            backup.ship();
+            firstBatch.get();
+        }
+        assertThat(notes).anyMatch(note -> note.contains("has grown meanwhile"));
+        backup.backUpIfDue();
+        assertThat(backups).hasSize(1);
+    }
+
+    @Test
     void aBackupThatCanNeverSucceedIsRejectedAtOnce() throws IOException {
         shell.runLine("backup show " + root).fails(1, "shows the other backups\n");
         shell.runLine("backup create " + root + " --follow -t nope").fails(3, "'aitta table list' shows all\n");

@@ -38,7 +38,11 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
     /** The collection whose rows are arriving; null if there is none. */
     private @Nullable Event collection;
 
+    // These two are set together with the collection, whose key arrives before its rows.
+    @SuppressWarnings("NullAway.Init")
     private ElementCodec codec;
+
+    @SuppressWarnings("NullAway.Init")
     private RowSplitter parts;
 
     BackupRows(Replay replay) {

@@ -287,7 +287,7 @@ final class ChangeReplay {
             while (ahead == null && !isExhausted) {
                 Event event = events.next();
                 isExhausted = event == null || event.getKind() != Event.Kind.KIND_FIELDS_CHANGED || isPacked(event);
-                ahead = !isExhausted && isUnchanged(event) ? event : null;
+                ahead = event != null && !isExhausted && isUnchanged(event) ? event : null;
             }
             if (ahead == null || !ahead.getKey().equals(key)) {
                 return null;

@@ -1,5 +1,7 @@
 package io.aitta.backup.restore;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import com.google.common.collect.TreeRangeSet;
@@ -31,7 +33,9 @@ final class ChangedKeys {
     /** @param changes an upper bound for the number of changes that will be added */
     ChangedKeys(long changes) {
         keys = BloomFilter.create(
-                (key, hash) -> hash.putBytes(key.toByteArray()), Math.min(changes, MAX_KEYS), FALSE_POSITIVES);
+                (key, hash) -> hash.putBytes(requireNonNull(key).toByteArray()),
+                Math.min(changes, MAX_KEYS),
+                FALSE_POSITIVES);
     }
 
     void add(Event change) {

@@ -13,6 +13,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,7 +55,7 @@ final class ScratchDirectory implements AutoCloseable {
         }
     }
 
-    static BackupException unusable(String why, Exception cause) {
+    static BackupException unusable(@Nullable String why, Exception cause) {
         return new BackupException(
                 "this restore needs a temporary database, which failed: " + why
                         + ". Choose another temporary directory with --temp-dir",

@@ -19,6 +19,9 @@ final class SegmentEvents implements EventReader {
     private final Iterator<Segment> segments;
     private final LongConsumer progress;
     private Iterator<Event> events = Collections.emptyIterator();
+
+    /** The segment that was opened last. {@link #next} sets it before it returns the first event. */
+    @SuppressWarnings("NullAway.Init")
     private Segment segment;
 
     /** Null unless a segment is open. */

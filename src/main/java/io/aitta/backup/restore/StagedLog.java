@@ -1,5 +1,7 @@
 package io.aitta.backup.restore;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.BackupLog;
@@ -271,8 +273,10 @@ final class StagedLog implements Closeable {
         if (current == null) {
             return;
         }
+        Map<String, LoggedTable> followed = current;
         batch.forEach(scope, (stream, changes) -> {
-            StagedTable table = staged(current.get(stream.table()).definition());
+            LoggedTable logged = requireNonNull(followed.get(stream.table()));
+            StagedTable table = staged(logged.definition());
             if (table.continuesBackup) {
                 table.add(stream, changes);
             }

@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupPosition;
@@ -34,7 +36,7 @@ record ExportState(
     }
 
     BackupPosition positionOf(int partition) {
-        var position = positions.get(partition);
+        var position = requireNonNull(positions.get(partition), "the partition has not been copied");
         return BackupPosition.newBuilder()
                 .setTableEpoch(tableEpoch)
                 .setIndex(position.index)

@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
@@ -76,7 +78,7 @@ final class FollowedPrimary implements AutoCloseable {
         this.cluster = cluster;
         address = seed;
         slots = progress.slots;
-        slotSet = cluster == null
+        slotSet = slots == null
                 ? ImmutableRangeSet.of(Range.closed(SlotRange.ALL.first(), SlotRange.ALL.last()))
                 : RedisCluster.parse(slots);
         replicationId = progress.replicationId;
@@ -103,7 +105,7 @@ final class FollowedPrimary implements AutoCloseable {
     /** Finds the current primary, and opens a replication link to it. The caller must then {@code attach} the link. */
     ReplicationLink connect(Path spoolDirectory) throws IOException {
         if (cluster != null) {
-            address = cluster.primaryOf(slots);
+            address = cluster.primaryOf(requireNonNull(slots));
         }
         link = new ReplicationLink(address, spoolDirectory);
         lag = new ReplicationLag(address);
@@ -120,16 +122,15 @@ final class FollowedPrimary implements AutoCloseable {
         return link;
     }
 
-    /** The measurement of this primary's lag; null while there is no connection to the primary. */
-    @Nullable
+    /** The measurement of this primary's lag. Must only be called while connected. */
     ReplicationLag lag() {
-        return lag;
+        return requireNonNull(lag, "there is no connection to the primary");
     }
 
     /** Runs {@link RedisCluster#check} on this primary. Must only be called while connected to a shard of a cluster. */
     List<Long> checkCluster() throws IOException {
         try {
-            return cluster.check(lag.connection(), slots);
+            return requireNonNull(cluster).check(lag().connection(), requireNonNull(slots));
         } catch (JedisException e) {
             throw RedisRows.failure(e);
         }
@@ -153,9 +154,9 @@ final class FollowedPrimary implements AutoCloseable {
         if (link == null) {
             return false;
         }
-        long quietSince = lag.reachedNanos() - QUIET.toNanos();
+        long quietSince = lag().reachedNanos() - QUIET.toNanos();
         return writtenNanos - quietSince <= 0
-                && (deletedNanos - quietSince <= 0 || lag.writtenNanos() - quietSince <= 0);
+                && (deletedNanos - quietSince <= 0 || lag().writtenNanos() - quietSince <= 0);
     }
 
     /** Disconnects from the primary. {@link #connect} may be called again afterwards. */

@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
@@ -176,7 +178,9 @@ final class FollowedTable {
         }
         forEachPartition(SlotRange.ALL, slot -> {
             follow(slot, "START", run, Follower.START);
-            status(slot).filter(state -> state.getRun().equals(run)).orElseThrow(this::lost);
+            if (status(slot).filter(state -> state.getRun().equals(run)).isEmpty()) {
+                throw lost();
+            }
         });
     }
 
@@ -273,7 +277,7 @@ final class FollowedTable {
     }
 
     private List<ByteString> replay(int source, SlotRange slots, List<Write> writes) {
-        long after = partitions.get(slots.first()).confirmedFor(source);
+        long after = requireNonNull(partitions.get(slots.first())).confirmedFor(source);
         var arguments = new ArrayList<>(
                 Element.of("REPLAY", run, "FROM", source, keyIn(slots.first()), slots.first(), slots.last(), after)
                         .items());

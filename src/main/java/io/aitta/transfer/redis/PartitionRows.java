@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.kv.stream.StreamEdits;
 import io.aitta.kv.types.Chunks;
@@ -252,8 +254,9 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         @Nullable
         HashField nextRow(ByteString key) throws IOException {
             while (hasRowsOf(key)) {
-                if (rowIndex < event().getFieldsCount()) {
-                    return event().getFields(rowIndex++);
+                Event rows = requireNonNull(event());
+                if (rowIndex < rows.getFieldsCount()) {
+                    return rows.getFields(rowIndex++);
                 }
                 skipEvent();
             }

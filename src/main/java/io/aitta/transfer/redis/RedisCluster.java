@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
@@ -50,7 +52,7 @@ final class RedisCluster {
                     flags.contains("fail") || flags.contains("noaddr"),
                     String.join(" ", ranges.get(false)),
                     Long.parseLong(words.get(6)),
-                    ranges.get(true));
+                    requireNonNull(ranges.get(true)));
         }
 
         /**

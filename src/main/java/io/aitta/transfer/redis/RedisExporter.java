@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
@@ -119,8 +121,12 @@ public final class RedisExporter {
 
     // These three belong to the current connection to Redis. The state is null until the first connection has
     // succeeded.
+    @SuppressWarnings("NullAway.Init")
     private RedisDatabase redis;
+
+    @SuppressWarnings("NullAway.Init")
     private PartitionRows snapshot;
+
     private @Nullable ExportState state;
 
     private long bytes;
@@ -163,7 +169,7 @@ public final class RedisExporter {
                     snapshot = rows;
                     begin(mode, resume);
                     export(mode);
-                    return new Result(state.rows(), bytes, true);
+                    return new Result(state().rows(), bytes, true);
                 } catch (IOException | AittaException e) {
                     if (state == null || !isTemporary(e) || ++retries > RETRIES) {
                         throw e;
@@ -173,8 +179,12 @@ public final class RedisExporter {
                 }
             }
         } catch (CancellationException stop) {
-            return new Result(state.rows(), bytes, false);
+            return new Result(state().rows(), bytes, false);
         }
+    }
+
+    private ExportState state() {
+        return requireNonNull(state, "no connection to Redis has succeeded yet");
     }
 
     private static boolean isTemporary(Exception failure) {
@@ -204,9 +214,9 @@ public final class RedisExporter {
         state = next;
         copiedAt.clear();
         writtenNanos = System.nanoTime();
-        if (stored.isPresent() && !state.hasAllSlots()) {
+        if (stored.isPresent() && !next.hasAllSlots()) {
             // An interrupted copy may have left some keys of the next partition in Redis. Delete them.
-            redis.deleteAll(key -> KeyHash.slotOf(key.toByteArray()) >= state.nextSlot());
+            redis.deleteAll(key -> KeyHash.slotOf(key.toByteArray()) >= next.nextSlot());
         }
     }
 
@@ -237,9 +247,9 @@ public final class RedisExporter {
     }
 
     private void export(Mode mode) throws IOException {
-        while (!state.hasAllSlots()) {
+        while (!state().hasAllSlots()) {
             copyNextPartition();
-            if (state.follows()) {
+            if (state().follows()) {
                 // Follow the partitions copied so far, so that their binlogs need not reach back to the start of the
                 // copy.
                 followAll();
@@ -248,9 +258,9 @@ public final class RedisExporter {
         }
         while (true) {
             long roundNanos = System.nanoTime();
-            long rowsBefore = state.rows();
+            long rowsBefore = state().rows();
             copyOutdatedKeys();
-            if (state.follows()) {
+            if (state().follows()) {
                 followAll();
             }
             redis.markUpToDate(copiedAt.keySet());
@@ -264,9 +274,9 @@ public final class RedisExporter {
             }
             redis.checkState();
             reachedNanos = roundNanos;
-            boolean isIdle = state.rows() == rowsBefore && outdated == 0;
+            boolean isIdle = state().rows() == rowsBefore && outdated == 0;
             listener.followed(
-                    state.rows(),
+                    state().rows(),
                     (isIdle ? "lag 0" : lag())
                             + (outdated == 0 ? "" : ", " + outdated + " keys to copy again")
                             + (mode == Mode.FINISH ? "  waiting for the writers to stop" : ""));
@@ -286,7 +296,7 @@ public final class RedisExporter {
      */
     private void copyNextPartition() throws IOException {
         int partition = partitions().stream()
-                .filter(one -> one.getFirstSlot() == state.nextSlot())
+                .filter(one -> one.getFirstSlot() == state().nextSlot())
                 .findAny()
                 .orElseThrow(
                         () -> new Unavailable(ErrorReason.WRONG_PARTITION, "the topology does not show a split yet"))
@@ -295,7 +305,7 @@ public final class RedisExporter {
         try (var stream = client.readPartition(request(partition).build())) {
             end = receiveSnapshot(stream);
         }
-        var next = state.afterCopy(partition, end, writeSnapshot((key, reason) -> {}));
+        var next = state().afterCopy(partition, end, writeSnapshot((key, reason) -> {}));
         snapshot.clear();
         redis.commit(next);
         state = next;
@@ -391,8 +401,8 @@ public final class RedisExporter {
         };
         var pump = new Pump<PartitionRows.Key>(sink, Checkpoint.none(), failure -> false, totals -> {
             checkStopped();
-            if (!state.hasAllSlots()) {
-                listener.copied(state.rows() + totals.rows(), bytes + totals.bytes());
+            if (!state().hasAllSlots()) {
+                listener.copied(state().rows() + totals.rows(), bytes + totals.bytes());
             }
         });
         pump.run(snapshot);
@@ -407,7 +417,7 @@ public final class RedisExporter {
      * children that were split off them.
      */
     private void followAll() throws IOException {
-        var partitions = new ArrayDeque<>(state.positions().keySet());
+        var partitions = new ArrayDeque<>(state().positions().keySet());
         while (!partitions.isEmpty()) {
             int partition = partitions.remove();
             long untilIndex = 0;
@@ -416,17 +426,17 @@ public final class RedisExporter {
                 end = followSome(partition, untilIndex);
                 partitions.addAll(end.getSplitsMap().keySet());
                 untilIndex = untilIndex == 0 ? end.getPosition().getIndex() : untilIndex;
-                if (end.hasLastIndex() && state.hasAllSlots()) {
-                    listener.followed(state.rows(), lag());
+                if (end.hasLastIndex() && state().hasAllSlots()) {
+                    listener.followed(state().rows(), lag());
                 }
-            } while (state.positionOf(partition).getIndex() < untilIndex);
+            } while (state().positionOf(partition).getIndex() < untilIndex);
         }
     }
 
     /** Applies the next batch of a partition's changes, which consists of whole log entries. */
     private BackupEnd followSome(int partition, long untilIndex) throws IOException {
         var request = request(partition)
-                .setAfter(state.positionOf(partition))
+                .setAfter(state().positionOf(partition))
                 .setUntilIndex(untilIndex)
                 .setMaxBytes(RedisDatabase.BATCH_BYTES)
                 .setWithCommands(true);
@@ -443,7 +453,7 @@ public final class RedisExporter {
                 bytes += record.getEvents().getSerializedSize();
             }
         }
-        var next = state.afterChanges(partition, record.getEnd(), changes.size());
+        var next = state().afterChanges(partition, record.getEnd(), changes.size());
         if (!next.equals(state)) {
             if (!changes.stream().allMatch(RedisExporter::isExpiry)) {
                 writtenNanos = System.nanoTime();
@@ -525,7 +535,7 @@ public final class RedisExporter {
 
     private BackupBegin beginOf(PartitionStream stream) {
         var begin = next(stream).getBegin();
-        if (begin.getTableEpoch() != state.tableEpoch()) {
+        if (begin.getTableEpoch() != state().tableEpoch()) {
             throw new TransferFailure(
                     "table '" + table + "' was dropped and created again" + RedisDatabase.START_AGAIN);
         }

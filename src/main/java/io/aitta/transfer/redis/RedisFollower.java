@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.base.Throwables;
 import com.google.common.io.Closer;
 import com.google.protobuf.ByteString;
@@ -303,13 +305,16 @@ public final class RedisFollower {
     }
 
     private Path spoolDirectory() {
-        return sidecar.file().toAbsolutePath().getParent();
+        return requireNonNull(sidecar.file().toAbsolutePath().getParent());
     }
 
     private final class Snapshots implements RdbFile.Visitor {
         private final long totalKeys;
         private long bytes;
         private long roundBytes;
+
+        /** The primary whose snapshot {@link #load} is reading. */
+        @SuppressWarnings("NullAway.Init")
         private FollowedPrimary primary;
 
         Snapshots(long totalKeys) {
@@ -442,7 +447,7 @@ public final class RedisFollower {
             long waitMillis = isIdle ? Math.max(1, IDLE_MILLIS / primaries.size()) : 0;
             try {
                 if (primary.link() != null) {
-                    isIdle &= !read(primary, waitMillis);
+                    isIdle &= !read(primary, primary.link(), waitMillis);
                 } else if (System.nanoTime() - primary.reconnectNanos >= 0) {
                     resume(primary);
                 } else {
@@ -457,8 +462,7 @@ public final class RedisFollower {
     /**
      * Reads the transactions that have arrived from a primary, up to one round's worth. Returns whether there were any.
      */
-    private boolean read(FollowedPrimary primary, long waitMillis) throws IOException {
-        var link = primary.link();
+    private boolean read(FollowedPrimary primary, ReplicationLink link, long waitMillis) throws IOException {
         long start = link.offset();
         while (link.offset() - start < ROUND_BYTES && link.awaitCommand(link.offset() == start ? waitMillis : 0)) {
             var transaction = RedisTransaction.read(link, address, tables.keySet(), primary.read.database());
@@ -545,7 +549,7 @@ public final class RedisFollower {
         for (var one : replaced.entrySet()) {
             // Disconnect only after the commands that have arrived were read, because the backlog of the new primary
             // may not reach back far enough to repeat them.
-            if (!one.getKey().link().awaitCommand(0)) {
+            if (!requireNonNull(one.getKey().link()).awaitCommand(0)) {
                 disconnect(one.getKey(), one.getValue());
             }
         }

@@ -77,7 +77,7 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
                 try {
                     redis.read(key, row -> pump.write(origin, row));
                 } catch (JedisDataException e) {
-                    pump.invalid(origin, e.getMessage());
+                    pump.invalid(origin, String.valueOf(e.getMessage()));
                 }
             }
             cursor = page.cursor();

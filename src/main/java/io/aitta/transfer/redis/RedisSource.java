@@ -47,7 +47,7 @@ final class RedisSource implements AutoCloseable {
     /** A RESP2 reply as Jedis returns it: bytes, a number, a list, null or an error. */
     private record Reply(@Nullable Object value) {
         List<Reply> list() {
-            return ((List<?>) value).stream().map(Reply::new).toList();
+            return ((List<?>) notNil()).stream().map(Reply::new).toList();
         }
 
         List<ByteString> strings() {
@@ -60,7 +60,14 @@ final class RedisSource implements AutoCloseable {
             }
             return value instanceof byte[] bytes
                     ? ByteString.copyFrom(bytes)
-                    : ByteString.copyFromUtf8(value.toString());
+                    : ByteString.copyFromUtf8(notNil().toString());
+        }
+
+        private Object notNil() {
+            if (value == null) {
+                throw new JedisDataException("Redis has replied with nil; the key may have been deleted meanwhile");
+            }
+            return value;
         }
 
         String text() {
@@ -252,7 +259,7 @@ final class RedisSource implements AutoCloseable {
                 return Lists.transform(
                         call("HPEXPIRETIME", arguments.items().toArray()).list(), Reply::number);
             } catch (JedisDataException e) {
-                if (!e.getMessage().startsWith("ERR unknown command")) {
+                if (!String.valueOf(e.getMessage()).startsWith("ERR unknown command")) {
                     throw e;
                 }
                 mayExpireFields = false;

@@ -45,7 +45,7 @@ final class ReplicationLag implements AutoCloseable {
         sampledNanos = now;
         try {
             long offset = connection().replication("master_repl_offset");
-            long counter = source.writeCounter();
+            long counter = connection().writeCounter();
             writtenNanos = counter == writeCounter ? writtenNanos : now;
             writeCounter = counter;
             pending.add(new Sample(now, offset));

@@ -51,7 +51,10 @@ final class ReplicationLink implements AutoCloseable {
     private final Socket socket;
     private final Spool spool;
     private final CountingInputStream in;
+
+    @SuppressWarnings("NullAway.Init") // Set by attach().
     private String replicationId;
+
     private boolean hasSnapshot;
     private long offset;
     private volatile long acknowledged;

@@ -87,7 +87,9 @@ public final class Resp {
 
     private static ByteString bulk(InputStream in, long size) throws IOException {
         byte[] bytes = in.readNBytes(Math.toIntExact(size));
-        if (in.read() < 0 || in.read() < 0) {
+        int carriageReturn = in.read();
+        int lineFeed = in.read();
+        if (carriageReturn < 0 || lineFeed < 0) {
             throw closed();
         }
         return UnsafeByteOperations.unsafeWrap(bytes);

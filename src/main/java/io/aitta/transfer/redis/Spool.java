@@ -43,6 +43,7 @@ final class Spool extends InputStream {
     }
 
     /** Returns whether a read would not block, after waiting at most this long for that. */
+    @SuppressWarnings("WaitNotInLoop") // A spurious wakeup only shortens the wait.
     synchronized boolean await(long millis) throws InterruptedIOException {
         try {
             if (millis > 0 && !isReadable()) {

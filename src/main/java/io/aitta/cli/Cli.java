@@ -1,5 +1,7 @@
 package io.aitta.cli;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.aitta.cli.cluster.ClusterCommands;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CliSettings;
@@ -19,6 +21,7 @@ import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Table;
 import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -30,6 +33,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.MissingParameterException;
@@ -99,7 +103,7 @@ final class Cli implements AutoCloseable {
             io.out().flush();
             return Optional.empty();
         } catch (ResultStream.Failure e) {
-            return Optional.of(e.getMessage());
+            return Optional.of(requireNonNullElse(e.getMessage(), "unknown error"));
         }
     }
 
@@ -175,8 +179,8 @@ final class Cli implements AutoCloseable {
         root.registerConverter(Path.class, Cli::path);
         root.registerConverter(Duration.class, Durations::parsePositive);
         eachCommand(root, this::prepare);
-        root.setOut(new PrintWriter(io.out(), true));
-        root.setErr(new PrintWriter(io.err(), true));
+        root.setOut(new PrintWriter(io.out(), true, StandardCharsets.UTF_8));
+        root.setErr(new PrintWriter(io.err(), true, StandardCharsets.UTF_8));
         root.setColorScheme(CommandLine.Help.defaultColorScheme(io.colours() ? Ansi.AUTO : Ansi.OFF));
         root.setParameterExceptionHandler((e, args) -> fail(e.getCommandLine(), ExitStatus.BAD_INPUT, sentence(e)));
         root.setExecutionExceptionHandler((e, command, result) -> failed(command, e));
@@ -298,7 +302,7 @@ final class Cli implements AutoCloseable {
                         .collect(Collectors.joining());
     }
 
-    private int fail(CommandLine command, int status, String sentence) {
+    private int fail(CommandLine command, int status, @Nullable String sentence) {
         flush();
         io.err().println(command.getCommandSpec().qualifiedName() + ": " + sentence);
         return status;
@@ -315,7 +319,7 @@ final class Cli implements AutoCloseable {
                     + missing.getMissing().stream().map(ArgSpec::paramLabel).collect(Collectors.joining(" and "))
                     + seeHelp;
         }
-        String message = e.getMessage();
+        String message = requireNonNullElse(e.getMessage(), "invalid arguments");
         return Character.toLowerCase(message.charAt(0)) + message.substring(1);
     }
 

@@ -49,7 +49,7 @@ import picocli.CommandLine.Option;
             "  printf 'set greeting hello\\nget greeting\\n' | aitta quickstart"
         })
 final class QuickstartCommand extends CliCommand {
-    private static final Duration READY_LIMIT = Duration.ofSeconds(120);
+    private static final Duration READY_LIMIT = Duration.ofMinutes(2);
     private static final int MAX_NODES = 16;
     private static final String NODE_OPTIONS = "-Xms256m -Xmx1g -Xmn160m";
     /**

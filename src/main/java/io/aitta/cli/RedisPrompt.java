@@ -1,5 +1,7 @@
 package io.aitta.cli;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.base.Strings;
 import com.google.common.base.Throwables;
 import com.google.protobuf.ByteString;
@@ -51,7 +53,10 @@ final class RedisPrompt implements AutoCloseable {
     private final IoStreams io;
     private final Clients clients;
     private @Nullable Socket socket;
+
+    @SuppressWarnings("NullAway.Init") // set by connect, together with the socket
     private InputStream in;
+
     private @Nullable String table;
 
     RedisPrompt(IoStreams io, Clients clients) {
@@ -123,7 +128,7 @@ final class RedisPrompt implements AutoCloseable {
     }
 
     private RedisReply call(Object... command) throws IOException {
-        Resp.write(socket.getOutputStream(), Element.of(command).items());
+        Resp.write(requireNonNull(socket, "not connected").getOutputStream(), Element.of(command).items());
         return Resp.read(in);
     }
 

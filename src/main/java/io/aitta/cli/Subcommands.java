@@ -29,6 +29,7 @@ final class Subcommands {
      * @param path the words that normally name {@code command}
      */
     record Alias(String name, Class<?> command, String path, List<String> options) {
+        @SuppressWarnings("JdkObsolete") // picocli passes the arguments as a Stack
         private CommandLine commandLine() {
             var alias = modelOf(command);
             CommandSpec spec = alias.getCommandSpec().name(name).preprocessor((arguments, self, argument, info) -> {

@@ -42,7 +42,10 @@ final class AdminChannel extends Channel {
             throw new UnsupportedOperationException("for streams, use AittaClient.watchTopology or readPartition");
         }
         return new ClientCall<>() {
+            @SuppressWarnings("NullAway.Init") // set by start
             private Listener<R> listener;
+
+            @SuppressWarnings("NullAway.Init") // set by sendMessage
             private Q request;
 
             @Override

@@ -23,7 +23,7 @@ public abstract sealed class AittaException extends RuntimeException {
     private final transient @Nullable Duration retryAfter;
 
     private AittaException(
-            ErrorReason reason, String message, @Nullable Duration retryAfter, @Nullable Throwable cause) {
+            ErrorReason reason, @Nullable String message, @Nullable Duration retryAfter, @Nullable Throwable cause) {
         super(message, cause);
         this.reason = reason;
         this.retryAfter = retryAfter;
@@ -53,7 +53,7 @@ public abstract sealed class AittaException extends RuntimeException {
      */
     public final String messageWithReason() {
         boolean isKnown = reason != ErrorReason.UNRECOGNIZED && reason != ErrorReason.ERROR_REASON_UNSPECIFIED;
-        return isKnown ? getMessage() + " (" + reason + ")" : getMessage();
+        return getMessage() + (isKnown ? " (" + reason + ")" : "");
     }
 
     /** The minimum delay before a retry; empty if the error is not retryable. */
@@ -165,11 +165,14 @@ public abstract sealed class AittaException extends RuntimeException {
          * @param cause null if there is none
          */
         public Unavailable(
-                ErrorReason reason, String message, @Nullable Duration retryAfter, @Nullable Throwable cause) {
+                ErrorReason reason,
+                @Nullable String message,
+                @Nullable Duration retryAfter,
+                @Nullable Throwable cause) {
             super(reason, message, retryAfter == null ? Duration.ZERO : retryAfter, cause);
         }
 
-        public Unavailable(ErrorReason reason, String message) {
+        public Unavailable(ErrorReason reason, @Nullable String message) {
             this(reason, message, Duration.ZERO, null);
         }
     }

@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Leader election: a {@link Mutex} whose holder publishes a value, such as its address. Immutable and thread-safe.
@@ -74,13 +73,14 @@ public final class Election {
      */
     private static final class Observer implements Consumer<Change> {
         private final Consumer<Optional<String>> listener;
-        private @Nullable Optional<LockClaim> leader;
+        private Optional<LockClaim> leader;
         private long version;
 
         Observer(Consumer<Optional<String>> listener, Optional<VersionedValue> current) {
             this.listener = listener;
             version = current.map(VersionedValue::version).orElse(0L);
-            report(current.map(VersionedValue::bytes));
+            leader = current.map(VersionedValue::bytes).map(LockClaim::parse);
+            listener.accept(leader.map(LockClaim::holder));
         }
 
         @Override

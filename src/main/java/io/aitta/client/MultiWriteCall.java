@@ -86,7 +86,7 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
                 again = failure;
             }
         }
-        if (sessionOver != null && !anyOutcomeUnknown && ticket.renew()) {
+        if (sessionOver != null && !anyOutcomeUnknown && ticket != null && ticket.renew()) {
             keepOnly(Objects::nonNull);
             return Optional.of(new Unavailable(sessionOver.reason(), sessionOver.getMessage()));
         }

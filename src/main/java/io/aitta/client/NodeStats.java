@@ -28,7 +28,7 @@ final class NodeStats {
     private static final int MIN_SAMPLES = 8;
 
     /** What is known about one node. The fields are written without a lock, because a lost update is harmless. */
-    private static final class Record {
+    private static final class NodeRecord {
         volatile boolean responding;
         /** The time of the last failed call or ping; 0 if the node has responded since. */
         volatile long failedAtNanos;
@@ -47,7 +47,7 @@ final class NodeStats {
 
     private final LongSupplier nanos;
     private final Function<Endpoint, CompletionStage<Boolean>> ping;
-    private final ConcurrentHashMap<Endpoint, Record> records = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<Endpoint, NodeRecord> records = new ConcurrentHashMap<>();
 
     /**
      * @param nanos the monotonic clock, as {@link System#nanoTime}
@@ -60,13 +60,13 @@ final class NodeStats {
 
     /** Records that the node did not respond. */
     void failed(Endpoint node) {
-        Record record = record(node);
+        NodeRecord record = record(node);
         record.responding = false;
         record.failedAtNanos = nanos.getAsLong() | 1;
     }
 
     void responded(Endpoint node) {
-        Record record = record(node);
+        NodeRecord record = record(node);
         if (!record.responding || record.failedAtNanos != 0) {
             record.failedAtNanos = 0;
             record.responding = true;
@@ -75,7 +75,7 @@ final class NodeStats {
 
     /** Records the latency of a read that any replica could have served. */
     void took(Endpoint node, long tookNanos) {
-        Record record = record(node);
+        NodeRecord record = record(node);
         int responses = record.responses;
         record.latencyNanos =
                 responses <= 1 ? tookNanos : record.latencyNanos + (tookNanos - record.latencyNanos) / responses;
@@ -85,7 +85,7 @@ final class NodeStats {
 
     /** Returns whether the node responded to the last call that it got. */
     boolean isResponding(Endpoint node) {
-        Record record = records.get(node);
+        NodeRecord record = records.get(node);
         return record != null && record.responding;
     }
 
@@ -94,8 +94,11 @@ final class NodeStats {
      * pinged only while the router considers it for calls.
      */
     boolean isSuspect(Endpoint node, long nowNanos) {
-        Record record = records.get(node);
-        long failedAt = record == null ? 0 : record.failedAtNanos;
+        NodeRecord record = records.get(node);
+        if (record == null) {
+            return false;
+        }
+        long failedAt = record.failedAtNanos;
         if (failedAt != 0
                 && nowNanos - failedAt >= PING_INTERVAL_NANOS
                 && record.isPinging.compareAndSet(false, true)) {
@@ -119,7 +122,7 @@ final class NodeStats {
 
     /** Returns the node's average latency in nanoseconds; 0 if there are too few samples, or they are too old. */
     private long latency(Endpoint node, long nowNanos) {
-        Record record = records.get(node);
+        NodeRecord record = records.get(node);
         if (record == null || record.responses <= MIN_SAMPLES) {
             return 0;
         }
@@ -130,8 +133,8 @@ final class NodeStats {
         return record.latencyNanos;
     }
 
-    private Record record(Endpoint node) {
-        Record record = records.get(node);
-        return record != null ? record : records.computeIfAbsent(node, n -> new Record());
+    private NodeRecord record(Endpoint node) {
+        NodeRecord record = records.get(node);
+        return record != null ? record : records.computeIfAbsent(node, n -> new NodeRecord());
     }
 }

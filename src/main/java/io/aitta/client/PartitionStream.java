@@ -1,5 +1,7 @@
 package io.aitta.client;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.BackupGrpc;
@@ -82,11 +84,12 @@ public final class PartitionStream implements AutoCloseable {
             arrivals.add(arrival);
             throw arrival.end();
         }
-        ended = arrival.record().hasEnd();
+        BackupRecord record = requireNonNull(arrival.record());
+        ended = record.hasEnd();
         if (!ended) {
             stream.request(1);
         }
-        return Optional.of(arrival.record());
+        return Optional.of(record);
     }
 
     /** Cancels the stream. Idempotent. */

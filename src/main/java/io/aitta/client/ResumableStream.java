@@ -132,6 +132,8 @@ final class ResumableStream<Q, R> {
     private final class Connection implements Transport.StreamObserver<R> {
         final Endpoint node;
         final long openedNanos = System.nanoTime();
+
+        @SuppressWarnings("NullAway.Init") // set by start
         ClientCall<Q, R> stream;
 
         Connection(Endpoint node) {

@@ -1,5 +1,7 @@
 package io.aitta.client;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import com.google.protobuf.Message;
@@ -65,7 +67,7 @@ abstract class RetryableCall<Q, R, T> {
      */
     RetryableCall(TableScope scope, MethodDescriptor<Q, R> method, ByteString key, Message.Builder request) {
         this.method = method;
-        this.fields = KvMethod.of(method);
+        this.fields = requireNonNull(KvMethod.of(method), "not a key operation");
         this.request = request;
         fields.table().set(request, scope.table());
         this.place = new Place(scope.table(), key.toByteArray());
@@ -89,6 +91,11 @@ abstract class RetryableCall<Q, R, T> {
                 request.setField(fields.maxStaleness(), consistency.maxStalenessMillis());
             }
         }
+    }
+
+    /** Returns the {@link #place} of a key operation, which always has one. */
+    final Place keyPlace() {
+        return requireNonNull(place, "not a key operation");
     }
 
     /** Builds the request for one attempt. The cast is safe because the builder is of the method's request type. */
@@ -135,12 +142,14 @@ abstract class RetryableCall<Q, R, T> {
 
     /** Returns the partitions that the call may read. A SESSION read sends the log positions it has seen of these. */
     IntStream partitions(SlotMap slots) {
-        return IntStream.of(slots.partitionOf(place.key()));
+        return IntStream.of(slots.partitionOf(keyPlace().key()));
     }
 
     /** A call whose first reply is the result. */
     static class Single<Q, R, T> extends RetryableCall<Q, R, T> {
         private final Function<R, T> result;
+
+        @SuppressWarnings("NullAway.Init") // set by onResponse, which is called before result
         private R first;
 
         Single(

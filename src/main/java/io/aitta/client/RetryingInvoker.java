@@ -158,7 +158,7 @@ final class RetryingInvoker {
         if (call.consistency == null) {
             return Router.Preference.PRIMARY;
         }
-        ReadConsistency level = level(call.place.table(), call.consistency);
+        ReadConsistency level = level(call.keyPlace().table(), call.consistency);
         return level == ReadConsistency.READ_CONSISTENCY_SESSION || level == ReadConsistency.READ_CONSISTENCY_EVENTUAL
                 ? Router.Preference.NEAREST
                 : Router.Preference.PRIMARY;
@@ -171,16 +171,16 @@ final class RetryingInvoker {
         } else if (call.isFast) {
             header.setAcknowledgement(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST);
         }
-        if (call.consistency != null && followsPositions(call.place.table(), call.consistency)) {
-            String table = call.place.table();
+        if (call.consistency != null && followsPositions(call.keyPlace().table(), call.consistency)) {
+            String table = call.keyPlace().table();
             SlotMap slots = header.getEpoch() < newestEpoch.get() ? null : router.slots(table);
             seen.addTo(header, table, slots == null ? null : router.withAncestors(table, call.partitions(slots)));
         }
         return header.build();
     }
 
-    private void learn(@Nullable ResponseHeader header, Router.Place place) {
-        if (header == null) {
+    private void learn(@Nullable ResponseHeader header, Router.@Nullable Place place) {
+        if (header == null || place == null) {
             return; // not a key operation
         }
         seen.learn(place.table(), header.getPositionsList());
@@ -363,7 +363,7 @@ final class RetryingInvoker {
 
         private void retry(AittaException error) {
             boolean isSessionOver = call.ticket != null && call.ticket.isSessionUnusable(error);
-            if (isSessionOver && !isOutcomeUnknown && call.ticket.renew()) {
+            if (isSessionOver && !isOutcomeUnknown && call.ticket != null && call.ticket.renew()) {
                 next();
                 return;
             }

@@ -167,7 +167,7 @@ final class Router {
         long now = nanos.getAsLong();
         TableView table = place == null ? null : known.tables.get(place.table);
         Endpoint wanted = null;
-        if (table != null) {
+        if (place != null && table != null) {
             int partition = table.slots.partitionOf(place.key);
             wanted = preference == Preference.NEAREST
                     ? nearest(table, partition, tried, now)

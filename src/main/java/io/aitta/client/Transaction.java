@@ -21,11 +21,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Transaction {
     private final TransactionRequest request;
-    private final @Nullable ByteString anyKey;
+    private final ByteString anyKey;
 
-    private Transaction(Builder builder) {
-        request = builder.request.build();
-        anyKey = builder.anyKey;
+    private Transaction(TransactionRequest request, ByteString anyKey) {
+        this.request = request;
+        this.anyKey = anyKey;
     }
 
     public static Builder builder() {
@@ -43,7 +43,6 @@ public final class Transaction {
     }
 
     /** Returns one of the transaction's keys, for routing. Any key will do, because all are in the same partition. */
-    @Nullable
     ByteString anyKey() {
         return anyKey;
     }
@@ -91,7 +90,7 @@ public final class Transaction {
             if (anyKey == null) {
                 throw new IllegalStateException("a transaction needs at least one condition or operation");
             }
-            return new Transaction(this);
+            return new Transaction(request.build(), anyKey);
         }
     }
 }

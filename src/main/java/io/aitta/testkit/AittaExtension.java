@@ -71,6 +71,7 @@ public final class AittaExtension
     private final UnaryOperator<AittaClient.Builder> clientSettings;
     private final boolean isShared;
     /** The test that runs on this thread. */
+    @SuppressWarnings("ThreadLocalUsage") // each extension tracks its own tests
     private final ThreadLocal<ExtensionContext> test = new ThreadLocal<>();
     /**
      * The number of test classes and tests that are using the nodes. Several classes may inherit one field and run in
@@ -344,7 +345,7 @@ public final class AittaExtension
         if (--users > 0) {
             return;
         }
-        var last = running;
+        var last = running();
         running = null;
         try {
             last.cleanups().forEach(Runnable::run);

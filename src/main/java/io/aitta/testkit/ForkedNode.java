@@ -1,5 +1,7 @@
 package io.aitta.testkit;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.client.Endpoint;
 import io.aitta.common.SizeLimits;
 import io.grpc.ManagedChannel;
@@ -54,7 +56,10 @@ public class ForkedNode {
     private final Path dataDir;
     private final Path logFile;
     private volatile NodePorts ports;
+
+    @SuppressWarnings("NullAway.Init") // set by the first start
     private volatile List<String> command;
+
     private volatile @Nullable Process process;
     private volatile boolean isPaused;
     private @Nullable ManagedChannel channel;
@@ -262,7 +267,7 @@ public class ForkedNode {
 
     private void requireAlive() {
         if (!isAlive()) {
-            throw failure("has exited with status " + process.exitValue());
+            throw failure("has exited with status " + startedProcess().exitValue());
         }
     }
 
@@ -275,7 +280,11 @@ public class ForkedNode {
 
     /** The id of the node's current or last process. */
     public long pid() {
-        return process.pid();
+        return startedProcess().pid();
+    }
+
+    private Process startedProcess() {
+        return requireNonNull(process, "the node has never been started");
     }
 
     /** Crashes the node with SIGKILL, and returns when the process is gone. Does nothing if it is not running. */
@@ -289,7 +298,7 @@ public class ForkedNode {
     /** Stops the node gracefully with SIGTERM, so that it transfers its primaries first, and waits until it has exited. */
     public void stop() {
         resume();
-        process.destroy();
+        startedProcess().destroy();
         int status = awaitExit();
         if (status != 0 && status != EXIT_AFTER_EARLY_SIGTERM) {
             throw failure("has exited with status " + status + " instead of stopping gracefully");
@@ -299,10 +308,10 @@ public class ForkedNode {
     /** Waits up to 25 s until the process has exited, and returns its exit status. */
     public int awaitExit() {
         try {
-            if (!process.waitFor(EXIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+            if (!startedProcess().waitFor(EXIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
                 throw failure("has not exited after " + EXIT_TIMEOUT.toSeconds() + " s");
             }
-            return process.exitValue();
+            return startedProcess().exitValue();
         } catch (InterruptedException e) {
             throw interrupted(e);
         }

@@ -76,10 +76,11 @@ final class BackupSearchCommand extends BackupCommand.BackupFilesCommand {
     }
 
     private static OptionalLong millis(String option, @Nullable String time) {
+        if (time == null) {
+            return OptionalLong.empty();
+        }
         try {
-            return time == null
-                    ? OptionalLong.empty()
-                    : OptionalLong.of(Instant.parse(time).toEpochMilli());
+            return OptionalLong.of(Instant.parse(time).toEpochMilli());
         } catch (DateTimeParseException | ArithmeticException e) {
             throw CommandException.badInput(
                     option + " is a time in UTC, such as 2026-11-20T10:15:00Z, not " + Text.quote(time));

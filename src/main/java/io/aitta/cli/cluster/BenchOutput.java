@@ -1,5 +1,7 @@
 package io.aitta.cli.cluster;
 
+import static java.util.Objects.requireNonNull;
+
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.bench.BenchPlan;
 import io.aitta.bench.BenchReport;
@@ -25,7 +27,7 @@ record BenchOutput(BenchPlan plan, String table, String transport) {
 
     /** Formats the progress line for one second of the warm-up or of the measurement. */
     String line(IntervalReport second) {
-        var latencies = second.latencies();
+        var latencies = requireNonNull(second.latencies(), "the load phase has no latencies");
         return text(
                 "%s %5.0f s  %,10.0f/s  %,12d done  p50 %,d us  p99 %,d us  max %,d us  %,d errors",
                 second.phase() == Phase.WARM_UP ? "warm-up" : "run    ",

@@ -53,6 +53,7 @@ public final class ClusterCommands {
             footerHeading = "JSON: {\"table\"}",
             footer = {"  use orders", "  use default"})
     public static final class UseCommand extends AdminCliCommand.ForTable {
+        @SuppressWarnings("NullAway.Init") // set by onUse
         private Consumer<String> listener;
 
         /** Sets the listener that receives the name of the selected table. */

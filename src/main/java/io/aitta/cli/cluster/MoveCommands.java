@@ -147,7 +147,7 @@ final class MoveCommands {
 
         @Override
         MigrateResponse begin() {
-            if (to == null) {
+            if (table == null || partition == null || from == null || to == null) {
                 String missing =
                         table == null ? "TABLE" : partition == null ? "PARTITION" : from == null ? "FROM" : "TO";
                 throw new ParameterException(

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Displays the progress of migrations. A terminal gets a table of the running migrations, and a log gets a line for
@@ -24,11 +23,11 @@ final class MovesProgress {
      */
     private final Map<Long, String> steps = new HashMap<>();
 
-    /**
-     * The ids of the migrations that are known to have finished. Null before the first response, whose finished
-     * migrations are not reported because they are old.
-     */
-    private @Nullable Set<Long> ended;
+    /** The ids of the migrations that are known to have finished. */
+    private final Set<Long> ended = new HashSet<>();
+
+    /** The finished migrations of the first response are not reported, because they are old. */
+    private boolean isFirstResponse = true;
 
     MovesProgress(ProgressDisplay display) {
         this.display = display;
@@ -52,8 +51,8 @@ final class MovesProgress {
     }
 
     private List<Migration> newlyEnded(List<Migration> migrations) {
-        boolean first = ended == null;
-        ended = first ? new HashSet<>() : ended;
+        boolean first = isFirstResponse;
+        isFirstResponse = false;
         return MovesReport.ended(migrations).stream()
                 .filter(migration -> ended.add(migration.getId()) && !first)
                 .toList();

@@ -317,7 +317,7 @@ final class TableCommand extends CommandGroup {
                         });
             }
             if (maxValueSize != null) {
-                options.setMaxValueBytes(bytes());
+                options.setMaxValueBytes(bytes(maxValueSize));
             }
             if (redisMode != null) {
                 options.setRedisMode(
@@ -334,7 +334,7 @@ final class TableCommand extends CommandGroup {
             return options.build();
         }
 
-        private int bytes() {
+        private static int bytes(String maxValueSize) {
             long bytes = ByteSizes.parse(maxValueSize).orElse(Long.MAX_VALUE);
             if (bytes > Integer.MAX_VALUE) {
                 throw CommandException.badInput(

@@ -56,7 +56,7 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
         }
         var request =
                 SplitTableRequest.newBuilder().setName(table).setDryRun(dryRun).setCancel(cancel);
-        if (!cancel) {
+        if (partitions != null) {
             Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
             request.setPartitions(partitions);
         }
@@ -84,7 +84,7 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
             return Status.pending(STALE_RESPONSE);
         }
         int wanted = Math.max(now.getTable().getPartitionsWanted(), now.getPartitionsCount());
-        if (!cancel && wanted < partitions) {
+        if (partitions != null && wanted < partitions) {
             throw CommandException.notFound(
                     "the request was cancelled: table " + table + " will have " + wanted + " partitions");
         }

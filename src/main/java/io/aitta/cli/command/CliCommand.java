@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
@@ -29,10 +30,18 @@ public abstract class CliCommand implements Callable<Integer> {
     @Spec
     public CommandSpec spec;
 
+    @SuppressWarnings("NullAway.Init") // set by attach
     private IoStreams io;
+
+    @SuppressWarnings("NullAway.Init") // set by attach
     private CliSettings defaults;
+
+    @SuppressWarnings("NullAway.Init") // set by attach
     private Clients clients;
+
     private boolean prompt;
+
+    @SuppressWarnings("NullAway.Init") // set by attach
     private ProgressDisplay progress;
 
     public final void attach(IoStreams io, CliSettings defaults, Clients clients, boolean prompt) {
@@ -156,7 +165,7 @@ public abstract class CliCommand implements Callable<Integer> {
     }
 
     /** Prints a warning or an error on stderr, in one line. The command continues. */
-    public final void warn(String sentence) {
+    public final void warn(@Nullable String sentence) {
         progress.println(spec.qualifiedName() + ": " + sentence);
     }
 

@@ -1,6 +1,7 @@
 package io.aitta.cli.command;
 
 import io.aitta.client.AittaException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Fails a command with an exit status and one sentence for the user, which says what is wrong and how to correct it.
@@ -10,12 +11,13 @@ public final class CommandException extends RuntimeException {
 
     private final int status;
 
-    public CommandException(int status, String sentence) {
+    /** The sentence is nullable only so that the message of another exception can be passed on. */
+    public CommandException(int status, @Nullable String sentence) {
         super(sentence);
         this.status = status;
     }
 
-    public static CommandException badInput(String sentence) {
+    public static CommandException badInput(@Nullable String sentence) {
         return new CommandException(ExitStatus.BAD_INPUT, sentence);
     }
 
@@ -24,7 +26,7 @@ public final class CommandException extends RuntimeException {
     }
 
     /** The error for a request that was rejected, or a cluster that is unavailable. Nothing has changed. */
-    public static CommandException rejected(String sentence) {
+    public static CommandException rejected(@Nullable String sentence) {
         return new CommandException(ExitStatus.REJECTED_OR_UNAVAILABLE, sentence);
     }
 

@@ -66,12 +66,14 @@ public abstract class GlobalOptions extends CommandGroup {
             usageHelp = true,
             scope = ScopeType.INHERIT,
             description = "Print this help.")
+    @SuppressWarnings("UnusedVariable") // picocli handles the option
     private boolean help;
 
     @Option(
             names = {"-V", "--version"},
             versionHelp = true,
             description = "Print the version.")
+    @SuppressWarnings("UnusedVariable") // picocli handles the option
     private boolean version;
 
     /** Returns {@code defaults} overridden by the options of this command line. */

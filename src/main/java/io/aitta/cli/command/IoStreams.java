@@ -25,6 +25,7 @@ public record IoStreams(
         return terminal && environment.getOrDefault("NO_COLOR", "").isEmpty();
     }
 
+    @SuppressWarnings("SystemConsoleNull") // the launcher sets jdk.console so that newer JDKs return null too
     public static IoStreams ofProcess() {
         var out = resultsTo(new FileOutputStream(FileDescriptor.out));
         var err = new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);

@@ -53,8 +53,9 @@ public final class Polling {
      */
     public static <T> T await(Optional<Duration> timeout, Supplier<Status<T>> poll) {
         Result<T> result = poll(timeout, INTERVAL, poll);
-        if (result.last().isDone()) {
-            return result.last().value();
+        T value = result.last().value();
+        if (value != null) {
+            return value;
         }
         String continues = ", but the work continues: " + result.last().pending();
         throw result.interrupted()

@@ -8,7 +8,6 @@ import io.aitta.cli.text.Text;
 import io.aitta.client.VersionedValue;
 import java.util.Base64;
 import java.util.HexFormat;
-import org.jspecify.annotations.Nullable;
 
 /** Converts values to text and back. */
 public final class Values {
@@ -115,12 +114,9 @@ public final class Values {
     /**
      * Decodes a token or cursor from the text that {@link #formatToken} returned.
      *
-     * @param text null for an empty token
      * @throws IllegalArgumentException if the text is not valid base64
      */
-    public static ByteString parseToken(@Nullable String text) {
-        return text == null
-                ? ByteString.EMPTY
-                : ByteString.copyFrom(Base64.getUrlDecoder().decode(text));
+    public static ByteString parseToken(String text) {
+        return ByteString.copyFrom(Base64.getUrlDecoder().decode(text));
     }
 }

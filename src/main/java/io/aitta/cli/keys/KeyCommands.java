@@ -349,7 +349,7 @@ public final class KeyCommands {
                                 ? "a VALUE is missing; give one, or --file F, or - for stdin"
                                 : "give either a VALUE or --file, not both");
             }
-            if (file == null && !value.equals("-")) {
+            if (value != null && !value.equals("-")) {
                 return Values.parse(value, hex);
             }
             ByteString bytes =

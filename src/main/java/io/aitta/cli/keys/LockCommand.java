@@ -89,9 +89,10 @@ final class LockCommand extends CliCommand {
         } catch (IllegalArgumentException e) {
             throw CommandException.badInput(e.getMessage());
         }
-        return wait == null && !noWait
+        Duration limit = noWait ? Duration.ZERO : wait;
+        return limit == null
                 ? mutex.acquire()
-                : mutex.tryAcquire(noWait ? Duration.ZERO : wait)
+                : mutex.tryAcquire(limit)
                         .orElseThrow(() -> CommandException.notFound("the lock " + Text.quote(name) + " is taken"));
     }
 

@@ -139,7 +139,10 @@ final class RangeCommands {
             return ExitStatus.DONE;
         }
 
-        private static ByteString decoded(String cursor) {
+        private static ByteString decoded(@Nullable String cursor) {
+            if (cursor == null) {
+                return ByteString.EMPTY;
+            }
             try {
                 return Values.parseToken(cursor);
             } catch (IllegalArgumentException e) {

@@ -79,10 +79,10 @@ final class TransferMixin {
     }
 
     RowFormat format() {
-        if (format != null) {
-            return RowFormat.named(format)
-                    .orElseThrow(
-                            () -> CommandException.badInput("--format is jsonl or csv, not " + Text.quote(format)));
+        String name = format;
+        if (name != null) {
+            return RowFormat.named(name)
+                    .orElseThrow(() -> CommandException.badInput("--format is jsonl or csv, not " + Text.quote(name)));
         }
         return RowFormat.ofFile(file)
                 .orElseThrow(() -> CommandException.badInput("the name " + Text.quote(file)

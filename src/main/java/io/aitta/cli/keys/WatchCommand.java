@@ -198,6 +198,9 @@ final class WatchCommand extends CliCommand {
     }
 
     private ByteString token() {
+        if (token == null) {
+            return ByteString.EMPTY;
+        }
         try {
             return Values.parseToken(token);
         } catch (IllegalArgumentException e) {

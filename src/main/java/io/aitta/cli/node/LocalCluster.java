@@ -65,6 +65,7 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     /** Fails if a port is in use. */
+    @SuppressWarnings("AddressSelection") // the host is an IP address, not a name
     public static void checkPorts(List<NodePlan> plans) {
         for (NodePlan node : plans) {
             for (NodePlan.Port port : NodePlan.Port.values()) {
@@ -155,7 +156,7 @@ public final class LocalCluster implements AutoCloseable {
     private synchronized void checkAlive() {
         processes.forEach((node, process) -> {
             if (!process.isAlive()) {
-                throw CommandException.rejected(exited(node));
+                throw CommandException.rejected(exited(node, process));
             }
         });
     }
@@ -165,12 +166,12 @@ public final class LocalCluster implements AutoCloseable {
         return processes.entrySet().stream()
                 .filter(node -> !node.getValue().isAlive()
                         && !STOPPED_BY_USER.contains(node.getValue().exitValue()))
-                .map(node -> exited(node.getKey()))
+                .map(node -> exited(node.getKey(), node.getValue()))
                 .toList();
     }
 
-    private String exited(NodePlan node) {
-        return withLog(node, "stopped with exit code " + processes.get(node).exitValue());
+    private static String exited(NodePlan node, Process process) {
+        return withLog(node, "stopped with exit code " + process.exitValue());
     }
 
     /**
@@ -235,6 +236,7 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     /** Deletes a directory recursively. */
+    @SuppressWarnings("NullAway") // an UncheckedIOException always has a cause
     public static void remove(Path directory) {
         try {
             Directories.delete(directory);

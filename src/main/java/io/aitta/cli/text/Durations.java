@@ -1,5 +1,7 @@
 package io.aitta.cli.text;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.DurationText;
 import java.time.Duration;
 import java.util.List;
@@ -30,9 +32,10 @@ public final class Durations {
         long millis = time.toMillis();
         var text = new StringBuilder();
         for (String unit : List.of("d", "h", "m")) {
-            if (millis >= DurationText.UNIT_MILLIS.get(unit)) {
-                text.append(millis / DurationText.UNIT_MILLIS.get(unit)).append(unit);
-                millis %= DurationText.UNIT_MILLIS.get(unit);
+            long unitMillis = requireNonNull(DurationText.UNIT_MILLIS.get(unit));
+            if (millis >= unitMillis) {
+                text.append(millis / unitMillis).append(unit);
+                millis %= unitMillis;
             }
         }
         if (millis > 0 || text.isEmpty()) {

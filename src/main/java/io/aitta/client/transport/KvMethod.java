@@ -1,5 +1,7 @@
 package io.aitta.client.transport;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.proto.v1.KvGrpc;
@@ -11,7 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The fields of one method of {@code aitta.v1.Kv} that the client sets and reads in the same way for every method.
+ * The fields of one key operation of {@code aitta.v1.Kv} that the client sets and reads in the same way for all.
  *
  * @param consistency the request's consistency field. For a write method, this and {@code maxStaleness} are null
  * @param call the field of {@link PipelineCall} for the request, which has the name of the method; null if the method
@@ -22,18 +24,22 @@ public record KvMethod(
         ProtoField header,
         ProtoField table,
         @Nullable FieldDescriptor consistency,
-        FieldDescriptor maxStaleness,
+        @Nullable FieldDescriptor maxStaleness,
         ProtoField responseHeader,
         @Nullable ProtoField call,
         @Nullable ProtoField response) {
     private static final Map<MethodDescriptor<?, ?>, KvMethod> ALL = new ConcurrentHashMap<>();
 
-    /** Returns the fields of a method of the Kv service; null for a method of another service. */
+    /** Returns the fields of a key operation; null for any other method. */
     public static @Nullable KvMethod of(MethodDescriptor<?, ?> method) {
         KvMethod known = ALL.get(method);
-        return known != null || !KvGrpc.SERVICE_NAME.equals(method.getServiceName())
-                ? known
-                : ALL.computeIfAbsent(method, KvMethod::find);
+        return known != null || !isKeyOperation(method) ? known : ALL.computeIfAbsent(method, KvMethod::find);
+    }
+
+    /** The key operations are the methods of the Kv service that name a table. GetTime, for example, does not. */
+    private static boolean isKeyOperation(MethodDescriptor<?, ?> method) {
+        return KvGrpc.SERVICE_NAME.equals(method.getServiceName())
+                && prototype(method.getRequestMarshaller()).getDescriptorForType().findFieldByName("table") != null;
     }
 
     private static KvMethod find(MethodDescriptor<?, ?> method) {
@@ -44,11 +50,11 @@ public record KvMethod(
                 .findFirst()
                 .orElse("");
         return new KvMethod(
-                ProtoField.of(request, "header"),
-                ProtoField.of(request, "table"),
+                requireNonNull(ProtoField.of(request, "header")),
+                requireNonNull(ProtoField.of(request, "table")),
                 request.getDescriptorForType().findFieldByName("consistency"),
                 request.getDescriptorForType().findFieldByName("max_staleness_millis"),
-                ProtoField.of(prototype(method.getResponseMarshaller()), "header"),
+                requireNonNull(ProtoField.of(prototype(method.getResponseMarshaller()), "header")),
                 ProtoField.of(PipelineCall.getDefaultInstance(), name),
                 ProtoField.of(PipelineResult.getDefaultInstance(), name));
     }

@@ -106,6 +106,7 @@ final class NodePipeline {
      *
      * @return whether other calls are waiting or in flight
      */
+    @SuppressWarnings("ModifyCollectionInEnhancedForLoop") // concurrent queues allow removal during iteration
     boolean sweep(long nowNanos) {
         Session open = session;
         for (PipelinedCall<?, ?> call : waiting) {
@@ -260,9 +261,10 @@ final class NodePipeline {
             if (message.getCallsCount() > 0) {
                 stream.sendMessage(message.build());
             }
-            if (closeReason != null) {
+            CloseReason reason = closeReason;
+            if (reason != null) {
                 // The stream may have closed before these calls were registered as in flight, so fail them now.
-                endAll();
+                endAll(reason);
             }
         }
 
@@ -301,36 +303,37 @@ final class NodePipeline {
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            closeReason = CloseReason.of(status, trailers);
+            var reason = CloseReason.of(status, trailers);
+            closeReason = reason;
             if (!connected.get()) {
                 // Reset the backoff, or the channel would wait for up to two minutes before it connects again.
                 connection.channel().resetConnectBackoff();
             }
-            endAll();
+            endAll(reason);
             if (lastId == 0 && !isOnReplacedConnection()) {
                 for (var call = takeWaiting(); call != null; call = takeWaiting()) {
-                    end(call, 1, false);
+                    end(call, 1, false, reason);
                 }
             }
             write();
         }
 
-        private void endAll() {
+        private void endAll(CloseReason reason) {
             for (Long id : calls.keySet()) {
                 PipelinedCall<?, ?> call = calls.remove(id);
                 if (call != null) {
-                    end(call, id, connected.get());
+                    end(call, id, connected.get(), reason);
                 }
             }
         }
 
-        private void end(PipelinedCall<?, ?> call, long id, boolean isSent) {
-            if (id > closeReason.callsRead()) {
-                call.notRead(closeReason.error());
+        private void end(PipelinedCall<?, ?> call, long id, boolean isSent, CloseReason reason) {
+            if (id > reason.callsRead()) {
+                call.notRead(reason.error());
             } else if (isSent) {
-                call.lost(ErrorReason.CONNECTION_LOST, "disconnected before it responded: " + closeReason.why());
+                call.lost(ErrorReason.CONNECTION_LOST, "disconnected before it responded: " + reason.why());
             } else {
-                call.notSent(closeReason.why());
+                call.notSent(reason.why());
             }
         }
     }

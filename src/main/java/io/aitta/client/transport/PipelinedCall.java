@@ -1,5 +1,7 @@
 package io.aitta.client.transport;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.Message;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Unavailable;
@@ -24,6 +26,7 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
     private final long deadlineNanos;
     private final boolean changes;
 
+    /** @param method must be a method that streaming sessions support */
     PipelinedCall(Endpoint node, KvMethod method, Q request, long deadlineNanos, boolean changes) {
         this.node = node;
         this.method = method;
@@ -35,7 +38,7 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
     PipelineCall message(long id, long nowNanos) {
         long millis = Math.max(1, (deadlineNanos - nowNanos + 999_999) / 1_000_000);
         var call = PipelineCall.newBuilder().setId(id).setTimeoutMillis((int) Math.min(millis, Integer.MAX_VALUE));
-        method.call().set(call, request);
+        requireNonNull(method.call()).set(call, request);
         return call.build();
     }
 
@@ -49,8 +52,9 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
      */
     @SuppressWarnings("unchecked")
     void responded(PipelineResult response) {
-        if (response.getResponseCase().getNumber() == method.response().number()) {
-            complete((R) method.response().get(response));
+        ProtoField expected = requireNonNull(method.response());
+        if (response.getResponseCase().getNumber() == expected.number()) {
+            complete((R) expected.get(response));
         } else if (response.hasError()) {
             completeExceptionally(Failures.of(response.getError(), changes, node, null));
         } else {

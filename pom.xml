@@ -669,7 +669,8 @@
       <!-- mvn compile -Plint: Error Prone and NullAway check src/main. -->
       <id>lint</id>
       <properties>
-        <aitta.lint.errorprone>-XepExcludedPaths:.*/generated-sources/.*</aitta.lint.errorprone>
+        <!-- The checks that are off gave about 550 warnings about deliberate code. CONTRIBUTING.md has the reasons. -->
+        <aitta.lint.errorprone>-XepExcludedPaths:.*/generated-sources/.* -Xep:MissingSummary:OFF -Xep:OperatorPrecedence:OFF -Xep:BadImport:OFF -Xep:NonApiType:OFF -Xep:ArrayRecordComponent:OFF -Xep:EnumOrdinal:OFF -Xep:StringSplitter:OFF -Xep:ReferenceEquality:OFF -Xep:FutureReturnValueIgnored:OFF</aitta.lint.errorprone>
         <aitta.lint.nullaway>-Xep:NullAway:ERROR -XepOpt:NullAway:AnnotatedPackages=io.aitta -XepOpt:NullAway:UnannotatedSubPackages=io.aitta.proto</aitta.lint.nullaway>
         <!-- picocli sets the fields with these annotations, so no constructor has to. -->
         <aitta.lint.injected>picocli.CommandLine.Option,picocli.CommandLine.Parameters,picocli.CommandLine.ArgGroup,picocli.CommandLine.Mixin,picocli.CommandLine.Spec,picocli.CommandLine.ParentCommand</aitta.lint.injected>

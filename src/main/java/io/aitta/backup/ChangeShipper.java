@@ -192,7 +192,8 @@ final class ChangeShipper implements AutoCloseable {
         }
         logBytes = header.bytesBefore() + batch.bytes();
         nextSequence = header.sequence() + 1;
-        progress = new Progress(header, header.checkpoint().orElseGet(() -> progress().checkpoint()));
+        progress = new Progress(
+                header, header.checkpoint().orElseGet(() -> progress().checkpoint()));
     }
 
     private long shippedUntil(String table) {
@@ -305,7 +306,8 @@ final class ChangeShipper implements AutoCloseable {
                 } else {
                     Table inCluster = requireNonNull(current.get(table.name()));
                     table.positions()
-                            .forEach((partition, position) -> requests.add(new Request(inCluster, partition, position)));
+                            .forEach(
+                                    (partition, position) -> requests.add(new Request(inCluster, partition, position)));
                 }
             }
             var outcomes = poller.poll(requests);

@@ -128,7 +128,9 @@ final class RedisPrompt implements AutoCloseable {
     }
 
     private RedisReply call(Object... command) throws IOException {
-        Resp.write(requireNonNull(socket, "not connected").getOutputStream(), Element.of(command).items());
+        Resp.write(
+                requireNonNull(socket, "not connected").getOutputStream(),
+                Element.of(command).items());
         return Resp.read(in);
     }
 

@@ -157,7 +157,8 @@ final class CorruptionRecovery implements AutoCloseable {
                 .toList();
         var peers = agents.statuses(
                         byPeer.keySet(),
-                        peer -> NodeAgentClient.replicasOf(byPeer.getOrDefault(peer, List.of())).build(),
+                        peer -> NodeAgentClient.replicasOf(byPeer.getOrDefault(peer, List.of()))
+                                .build(),
                         REQUEST_TIMEOUT)
                 .toCompletableFuture();
         var check = new RebuildCheck(

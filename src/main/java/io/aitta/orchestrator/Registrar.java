@@ -215,7 +215,8 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
      * are corrupt or belong to another cluster.
      */
     private Behavior<RegistrarMessage> cannotRemember(Throwable thrown) {
-        Throwable failure = thrown instanceof CompletionException && thrown.getCause() != null ? thrown.getCause() : thrown;
+        Throwable failure =
+                thrown instanceof CompletionException && thrown.getCause() != null ? thrown.getCause() : thrown;
         if (!(failure instanceof UncheckedIOException)) {
             return rejected("CANNOT_REMEMBER", String.valueOf(failure.getMessage()));
         }

@@ -355,7 +355,8 @@ final class CheckRules {
         // the margin is capped at a quarter of the usable space.
         long margin = Math.min(disk.getReserveBytes(), (disk.getTotalBytes() - disk.getReserveBytes()) / 4);
         if (!disk.getFull()
-                && disk.getFreeBytes() < Math.max((double) (disk.getReserveBytes() + margin), LOW_DISK * disk.getTotalBytes())) {
+                && disk.getFreeBytes()
+                        < Math.max((double) (disk.getReserveBytes() + margin), LOW_DISK * disk.getTotalBytes())) {
             about(CHECK_VERDICT_DEGRADED, CHECK_KIND_DISK, node, left(disk));
         }
     }

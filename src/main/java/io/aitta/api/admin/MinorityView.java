@@ -30,12 +30,9 @@ record MinorityView(List<NodeId> reached, List<NodeId> unreached) {
         Set<NodeId> distant = new Regions(topology).distantNodes();
         long reached =
                 view.reached.stream().filter(node -> !distant.contains(node)).count();
-        long unreached = view.unreached.stream()
-                .filter(node -> !distant.contains(node))
-                .count();
-        return unreached == 0 || reached > unreached
-                ? Optional.empty()
-                : Optional.of(view);
+        long unreached =
+                view.unreached.stream().filter(node -> !distant.contains(node)).count();
+        return unreached == 0 || reached > unreached ? Optional.empty() : Optional.of(view);
     }
 
     /** A message for operators that names the unreachable nodes and says what to do. */

@@ -44,7 +44,9 @@ final class PublicTopology {
             for (PartitionInfo info : topology.partitionsOf(table.name())) {
                 Partition partition = partition(topology, info, moves);
                 message.addPartitions(partition);
-                partition.getReplicasList().forEach(replica -> count(replica, requireNonNull(nodes.get(replica.getNode()))));
+                partition
+                        .getReplicasList()
+                        .forEach(replica -> count(replica, requireNonNull(nodes.get(replica.getNode()))));
                 underReplicated += info.voters().size() < partition.getReplicasWanted() ? 1 : 0;
             }
             message.addTables(table.message().toBuilder().setUnderReplicated(underReplicated));

@@ -64,9 +64,11 @@ final class ApiServer {
 
     static final int MAX_BODY_BYTES = 64 << 10;
     static final Duration MAX_TIMEOUT = Duration.ofSeconds(60);
+
     @SuppressWarnings("StaticAssignmentOfThrowable") // It is immutable and has no stack trace.
     private static final ApiException BODY_TOO_LARGE =
             ApiException.of(ErrorReason.REQUEST_TOO_LARGE, "the body is larger than " + MAX_BODY_BYTES + " bytes");
+
     @SuppressWarnings("StaticAssignmentOfThrowable") // It is immutable and has no stack trace.
     private static final ApiException TIMED_OUT = ApiException.outcomeUnknown(
             "this node did not complete the request in time; its disk may be stalled", true);

@@ -173,7 +173,8 @@ public final class SubscriberCounts implements Broadcaster.Listener {
             var named = topicsOf(subscriber.getKind());
             var name = subscriber.getName();
             boolean isPattern = subscriber.getKind() == Subscriber.Kind.PATTERN;
-            long size = ENTRY_BYTES + subscriber.getSerializedSize() + (isPattern ? (long) PATTERN_BYTES * name.size() : 0);
+            long size =
+                    ENTRY_BYTES + subscriber.getSerializedSize() + (isPattern ? (long) PATTERN_BYTES * name.size() : 0);
             var topic = named.get(name);
             var subscribers = new HashMap<Subscriber, Integer>(topic == null ? Map.of() : topic.subscribers());
             if (!subscribers.containsKey(subscriber) && (count < 0 || bytes + size > maxBytes)) {

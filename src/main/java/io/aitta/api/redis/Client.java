@@ -240,7 +240,9 @@ public final class Client {
 
     void beginCommand(Command command) {
         // CLIENT CACHING holds for the next command other than CLIENT, or for the next transaction.
-        if (tracker != null && !isInTransaction() && !requireNonNull(lastCommand).name().equals("client")) {
+        if (tracker != null
+                && !isInTransaction()
+                && !requireNonNull(lastCommand).name().equals("client")) {
             tracker.setHasCachingChoice(false);
         }
         lastCommand = command;

@@ -110,7 +110,12 @@ public final class Permissions {
         var client = request.client;
         protection
                 .audit()
-                .requested(client.authenticatedCaller().name(), client.address, "redis " + request.command.name(), detail, "done");
+                .requested(
+                        client.authenticatedCaller().name(),
+                        client.address,
+                        "redis " + request.command.name(),
+                        detail,
+                        "done");
     }
 
     private void audit(Client client, String action, AccessDenied denied) {
@@ -119,7 +124,11 @@ public final class Permissions {
         protection
                 .audit()
                 .rejected(
-                        who, client.address, "redis " + action, denied.reason().name(), String.valueOf(denied.getMessage()));
+                        who,
+                        client.address,
+                        "redis " + action,
+                        denied.reason().name(),
+                        String.valueOf(denied.getMessage()));
     }
 
     /** @throws RedisException if the quota of the client's table is exhausted */

@@ -389,7 +389,8 @@ final class Pipeline {
 
     private void responded(PendingCommand run, Reply reply) {
         if (run.running != null) {
-            services.statistics().completed(run.running, run.hasBlocked ? 0 : run.context().elapsedNanos(), reply);
+            services.statistics()
+                    .completed(run.running, run.hasBlocked ? 0 : run.context().elapsedNanos(), reply);
         }
         run.reply = run.isSilent ? Reply.NONE : reply;
         run.earlyOutcomes.close();

@@ -84,7 +84,9 @@ final class ScriptCommands {
     }
 
     private static ScriptRegistry.Owner scriptsOf(Request request) {
-        return request.services.scripts().of(request.client.authenticatedCaller().name());
+        return request.services
+                .scripts()
+                .of(request.client.authenticatedCaller().name());
     }
 
     private static CompletableFuture<Reply> script(Request request) {

@@ -214,7 +214,8 @@ final class PartitionReader {
                 && before.getIndex() <= untilIndex
                 && untilIndex <= position().getIndex()
                 && before.getTerm() >= 0
-                && !new Term(before.getTerm()).isOfEarlierRecoveryEpochThan(new Term(position().getTerm()));
+                && !new Term(before.getTerm())
+                        .isOfEarlierRecoveryEpochThan(new Term(position().getTerm()));
     }
 
     // ---- all data
@@ -277,8 +278,8 @@ final class PartitionReader {
 
     private void checkSnapshot(long atIndex) {
         if (atIndex != position().getIndex()) {
-            throw new IllegalStateException("a reading of " + partition + " as of log index " + position().getIndex()
-                    + " continued at " + atIndex);
+            throw new IllegalStateException("a reading of " + partition + " as of log index "
+                    + position().getIndex() + " continued at " + atIndex);
         }
     }
 

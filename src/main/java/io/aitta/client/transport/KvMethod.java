@@ -39,7 +39,10 @@ public record KvMethod(
     /** The key operations are the methods of the Kv service that name a table. GetTime, for example, does not. */
     private static boolean isKeyOperation(MethodDescriptor<?, ?> method) {
         return KvGrpc.SERVICE_NAME.equals(method.getServiceName())
-                && prototype(method.getRequestMarshaller()).getDescriptorForType().findFieldByName("table") != null;
+                && prototype(method.getRequestMarshaller())
+                                .getDescriptorForType()
+                                .findFieldByName("table")
+                        != null;
     }
 
     private static KvMethod find(MethodDescriptor<?, ?> method) {

@@ -29,7 +29,8 @@ public record ScanOptions(Optional<Glob> pattern, long count, Optional<String> t
                 throw RedisException.syntax();
             }
             if (option.equals("MATCH")) {
-                pattern = Optional.of(new Glob(request.bytes(++i).toByteArray())).filter(glob -> !glob.isAll());
+                pattern =
+                        Optional.of(new Glob(request.bytes(++i).toByteArray())).filter(glob -> !glob.isAll());
             } else if (option.equals("COUNT")) {
                 count = request.integer(++i);
                 if (count < 1) {

@@ -294,7 +294,9 @@ final class RankTree {
             root = level.get(0);
             // Collapse roots that have one child. A large leaf keeps its parent, because the parent's row stores the
             // leaf's splitDelay.
-            while (!root.isLeaf() && children(root).size() == 1 && !isLargeLeaf(children(root).get(0))) {
+            while (!root.isLeaf()
+                    && children(root).size() == 1
+                    && !isLargeLeaf(children(root).get(0))) {
                 delete(root);
                 root = children(root).get(0);
             }

@@ -281,7 +281,8 @@ public final class PartitionRouter implements PartitionAccess {
                 return CompletableFuture.completedFuture(
                         new Rejection(ErrorReason.WRONG_PARTITION, String.valueOf(wrong.getMessage())));
             } catch (WorkMemory.Exhausted busy) {
-                return CompletableFuture.completedFuture(new Rejection(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE));
+                return CompletableFuture.completedFuture(
+                        new Rejection(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE));
             } catch (StoreException failure) {
                 log.warn("A read of {} failed", partition, failure);
                 return CompletableFuture.completedFuture(local.unreadable(failure));

@@ -196,7 +196,10 @@ final class QueuedWait extends QueuedWrite {
     /** Returns a registration or a cancellation, and enters the matching state. Called each time it joins a batch. */
     @Override
     byte[] encode() {
-        var wait = requireNonNull(home, "the waiter is not bound").identity().setWaiter(id).setSince(since);
+        var wait = requireNonNull(home, "the waiter is not bound")
+                .identity()
+                .setWaiter(id)
+                .setSince(since);
         state = mustCancel() ? State.CANCELING : State.REGISTERING;
         acknowledgesBelow = wait.getDeliveredBelow();
         return state == State.CANCELING

@@ -241,7 +241,8 @@ final class OutboundConnection {
             return;
         }
         // A proxy in front of a dead node accepts the connection and then closes it, so that counts as refused too.
-        boolean isRefused = why instanceof ConnectException || socket != null && socket.isConnected() && !isTimeout(why);
+        boolean isRefused =
+                why instanceof ConnectException || socket != null && socket.isConnected() && !isTimeout(why);
         dialer.health().dialed(node, isRefused);
         if (!hasWarned && now - lastWorkedNanos >= WARN_AFTER_NANOS) {
             hasWarned = true;

@@ -210,7 +210,8 @@ public final class OfflineStore {
             // Rows that belong to no replica are harmless: they are left from an unfinished snapshot transfer, and are
             // removed when the store is opened.
             var owner = byFirstKey.floorEntry(key);
-            if (owner != null && RowKeys.rowsOf(owner.getValue().validApplyState()).contains(key)) {
+            if (owner != null
+                    && RowKeys.rowsOf(owner.getValue().validApplyState()).contains(key)) {
                 owner.getValue().bytes += key.length + row.length;
                 data(owner.getValue(), RowKeys.withoutDataId(key), row);
             }
@@ -312,12 +313,12 @@ public final class OfflineStore {
             problem(
                     replica.partition,
                     where,
-                    "its version is " + value.getVersion() + ", and only " + replica.validApplyState().getRevision()
-                            + " writes were applied");
+                    "its version is " + value.getVersion() + ", and only "
+                            + replica.validApplyState().getRevision() + " writes were applied");
         }
         if (Expiry.dueMillis(value) != 0) {
-            var indexed =
-                    RowKeys.row(replica.validApplyState().getDataId(), new ExpiryEntry(Expiry.dueMillis(value), key).rowKey());
+            var indexed = RowKeys.row(
+                    replica.validApplyState().getDataId(), new ExpiryEntry(Expiry.dueMillis(value), key).rowKey());
             if (db.get(reading, indexed) == null) {
                 problem(
                         replica.partition,

@@ -200,7 +200,9 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public void leave() {
-        withApplyLock("mark a replica as leaving", () -> writeApplyState(applyState().toBuilder().setLeaving(true).build()));
+        withApplyLock(
+                "mark a replica as leaving",
+                () -> writeApplyState(applyState().toBuilder().setLeaving(true).build()));
     }
 
     private void writeApplyState(ApplyStateRecord next) throws RocksDBException {

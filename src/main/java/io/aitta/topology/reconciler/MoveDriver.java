@@ -220,7 +220,8 @@ final class MoveDriver {
             return;
         }
         long nanos = now.nowNanos();
-        LogIndex match = requireNonNull(report.peers().get(move.to().orElseThrow())).match();
+        LogIndex match =
+                requireNonNull(report.peers().get(move.to().orElseThrow())).match();
         Lag lag = lags.merge(
                 move.id(),
                 new Lag(nanos, match, nanos),

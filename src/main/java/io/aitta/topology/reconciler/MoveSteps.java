@@ -196,8 +196,8 @@ public final class MoveSteps {
         return successor
                 .or(() -> report.membership().voters().stream()
                         .filter(voter -> canTakeOver(voter, report))
-                        .max(Comparator.comparing(
-                                voter -> requireNonNull(report.peers().get(voter)).match())))
+                        .max(Comparator.comparing(voter ->
+                                requireNonNull(report.peers().get(voter)).match())))
                 .<Next>map(target -> new Next.Tell(
                         new ReplicaCommand.Transfer(report.partition(), report.primary(), report.term(), target)))
                 .orElseGet(() -> new Next.Wait("waiting for a voter that can take over"));

@@ -97,7 +97,8 @@ public record ReplicationView(
     public static Plan role(Request request) {
         var view = of(request);
         if (view.isReplica(request)) {
-            return Reply.of(List.of("slave", view.knownMaster().host(), view.knownMaster().port(), "connected", OFFSET));
+            return Reply.of(List.of(
+                    "slave", view.knownMaster().host(), view.knownMaster().port(), "connected", OFFSET));
         }
         var replicas = view.replicas.stream()
                 .map(replica -> List.of(replica.host(), "" + replica.port(), "" + OFFSET))

@@ -64,7 +64,9 @@ public final class TrackingCommands {
     private static Client receiver(Request request, long id) {
         var receiver = request.services.clients().find(id);
         var caller = receiver == null ? null : receiver.caller();
-        if (receiver == null || caller == null || !caller.name().equals(request.client.authenticatedCaller().name())) {
+        if (receiver == null
+                || caller == null
+                || !caller.name().equals(request.client.authenticatedCaller().name())) {
             throw new RedisException("ERR The client ID you want redirect to does not exist. It must be a connection to"
                     + " the same node, with the same token");
         }

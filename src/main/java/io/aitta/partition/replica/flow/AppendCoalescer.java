@@ -38,7 +38,8 @@ public final class AppendCoalescer {
         private boolean isContinuedBy(NodeId sender, Append next) {
             return sender.equals(from)
                     && next.term().equals(first.term())
-                    && next.previousIndex().equals(entries.get(entries.size() - 1).index());
+                    && next.previousIndex()
+                            .equals(entries.get(entries.size() - 1).index());
         }
 
         /** Returns the merged message. Messages that arrive later begin another group. */

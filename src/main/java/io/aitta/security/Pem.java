@@ -60,7 +60,7 @@ final class Pem {
             try {
                 return KeyFactory.getInstance(algorithm).generatePrivate(spec);
             } catch (InvalidKeySpecException anotherKind) {
-                continue;
+                // Try the next algorithm.
             } catch (GeneralSecurityException impossible) {
                 throw new IllegalStateException("every Java has " + algorithm, impossible);
             }

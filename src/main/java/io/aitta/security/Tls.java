@@ -162,8 +162,8 @@ public final class Tls {
     }
 
     private static CertificateExpiry expiry(String use, Path file, X509Certificate certificate, Instant now) {
-        long notBefore = certificate.getNotBefore().getTime();
-        long notAfter = certificate.getNotAfter().getTime();
+        long notBefore = certificate.getNotBefore().toInstant().toEpochMilli();
+        long notAfter = certificate.getNotAfter().toInstant().toEpochMilli();
         // Warn only in the last quarter of the lifetime. Tools such as cert-manager renew a short-lived certificate
         // when a third is left, so an earlier warning would fire in normal operation.
         long notice = Math.min(RENEW_BEFORE.toMillis(), (notAfter - notBefore) / 4);

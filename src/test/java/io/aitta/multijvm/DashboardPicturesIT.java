@@ -36,7 +36,7 @@ class DashboardPicturesIT {
     private static final Duration CLIENT_LIMIT = Duration.ofSeconds(20);
     /** How long the nodes serve requests before the first picture, so that their JVMs are warm. */
     private static final Duration WARM_UP = Duration.ofSeconds(150);
-    /** Loading the page takes CPU time from the nodes. After this time, their latencies no longer show that. */
+    /** The pause between loading the page, which takes much CPU time from the nodes, and the picture. */
     private static final Duration AFTER_LOADING = Duration.ofSeconds(20);
 
     @RegisterExtension

@@ -28,6 +28,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -36,6 +37,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Every method of the Admin service has the retries and the errors of the client. */
 @Timeout(30)
+@Tag("slow")
 class AdminCallsTest extends SingleNodeFixture {
     /** Admin commands that are not safe to repeat: a second execution would do something else or be rejected. */
     private static final Set<String> ONCE = Set.of(

@@ -43,6 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Endpoints that are down, encrypted connections, and tokens. */
 @Timeout(60)
+@Tag("slow")
 class ConnectionsTest extends SingleNodeFixture {
     private static final ByteString KEY = ByteString.copyFromUtf8("a");
     private static final char[] PASSWORD = "changeit".toCharArray();
@@ -80,7 +81,6 @@ class ConnectionsTest extends SingleNodeFixture {
     }
 
     @Test
-    @Tag("slow")
     void theFirstCallSucceedsIfThreeOfFiveEndpointsAreSilent() throws Exception {
         var proxy = proxy(2);
         var endpoints = new ArrayList<Endpoint>();
@@ -100,7 +100,6 @@ class ConnectionsTest extends SingleNodeFixture {
 
     /** A node accepts 1,024 streams on a connection. A further stream waits, without an error. */
     @Test
-    @Tag("slow")
     void newWatchesBeginWhileOldOnesEnd() {
         try (var client = AittaClient.builder().endpoints(endpoints()).build()) {
             var watches = new ArrayDeque<AittaClient.Watch>();

@@ -48,6 +48,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The real client, gRPC server, Evaluator and SessionTable, with the limits of reference.conf and one partition. */
 @Timeout(90)
+@Tag("slow")
 class WriteLimitsTest {
     private static final GrpcSettings GRPC =
             new GrpcSettings(0, 4096, Duration.ofSeconds(5), Duration.ofSeconds(60), Duration.ofMinutes(2), 9 << 20);
@@ -111,7 +112,6 @@ class WriteLimitsTest {
 
     @ParameterizedTest
     @EnumSource(Acknowledgement.class)
-    @Tag("slow")
     void aBurstOfWritesToAHealthyPartitionIsDone(Acknowledgement acknowledgement) {
         var table = table(true).withAcknowledgement(acknowledgement);
         var submitted = new CompletableFuture<Void>();

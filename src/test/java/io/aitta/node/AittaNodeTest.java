@@ -28,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes in the test's own JVM. After each test, none of their threads may be left. */
 @Timeout(180)
+@Tag("slow")
 class AittaNodeTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     /** The JVM starts these on first use, and keeps them for everybody. */
@@ -91,7 +92,6 @@ class AittaNodeTest {
     }
 
     @Test
-    @Tag("slow")
     void aRemovedNodeExitsUnlessItMayRejoinAsANewOne() throws Exception {
         try (var first = start(AittaNode.builder().set("aitta.meta.replicas", 1).set("aitta.table.default-replicas", 1))
                         .awaitReady(TIMEOUT);
@@ -121,7 +121,6 @@ class AittaNodeTest {
     }
 
     @Test
-    @Tag("slow")
     void aJournalSurvivesAStartWithoutItsDataDirectory() throws Exception {
         var builder = AittaNode.builder()
                 .set("aitta.node.id", "alone")
@@ -143,7 +142,6 @@ class AittaNodeTest {
     }
 
     @Test
-    @Tag("slow")
     void aRejectedForceNewClusterIsNotRepeatedAtTheNextStart() throws Exception {
         var builder = AittaNode.builder().dataDir(dir);
         var first = start(builder).awaitReady(TIMEOUT);
@@ -179,7 +177,6 @@ class AittaNodeTest {
     }
 
     @Test
-    @Tag("slow")
     void aNodeThatCannotBecomeReadyReportsTheReasonAndIsClosed() throws Exception {
         var node = start(AittaNode.builder().seeds("127.0.0.1:1"));
         assertThatThrownBy(() -> node.awaitReady(Duration.ofMillis(100)))
@@ -188,7 +185,6 @@ class AittaNodeTest {
     }
 
     @Test
-    @Tag("slow")
     void aRestartThatFailsStopsTheNodeWithItsCause() throws Exception {
         var tokens = Files.writeString(dir.resolve("tokens"), "ops " + Tokens.hashed(Tokens.create()) + " admin\n");
         var node = start(AittaNode.builder().set("aitta.security.token-file", tokens))

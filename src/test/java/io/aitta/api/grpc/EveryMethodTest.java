@@ -19,12 +19,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * No method of the gRPC port is a stub. An empty request is well-formed, so it reaches the method, which must respond with
  * some content or say what the request lacks. A stub would respond with an empty message, INTERNAL or UNIMPLEMENTED.
  */
+@Tag("slow")
 class EveryMethodTest extends SingleNodeFixture {
     private static ManagedChannel channel;
 

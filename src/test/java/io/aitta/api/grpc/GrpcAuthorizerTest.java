@@ -45,6 +45,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -56,6 +57,7 @@ import org.slf4j.LoggerFactory;
  * here and in the options that {@link RpcPermission} reads.
  */
 @Timeout(120)
+@Tag("slow")
 class GrpcAuthorizerTest {
     /**
      * Methods that every valid token may call, whatever its table. Clients use them to find the nodes of their table.

@@ -5,7 +5,9 @@ import io.grpc.ChannelCredentials;
 import io.grpc.InsecureChannelCredentials;
 import java.io.IOException;
 import java.net.Socket;
+import org.junit.jupiter.api.Tag;
 
+@Tag("slow")
 class PlaintextHttp2AttacksTest extends Http2AttacksContract {
     @Override
     PortSecurity protection() {

@@ -22,8 +22,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class ReflectionTest {
     private static final Descriptor REQUEST =
             ReflectionProto.javaDescriptor().findMessageTypeByName("ServerReflectionRequest");

@@ -45,6 +45,7 @@ import io.grpc.Status;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -56,6 +57,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * canned, because one node can neither move replicas nor be removed.
  */
 @Timeout(60)
+@Tag("slow")
 class AdminCommandsTest extends SingleNodeFixture {
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());

@@ -33,6 +33,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -42,6 +43,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A directory with a backup of one empty table, which was dropped afterwards. */
 @Timeout(60)
+@Tag("slow")
 class BackupCommandTest extends SingleNodeFixture {
     /** The time that the last call of each method had, in minutes. */
     private final Map<String, Long> minutes = new ConcurrentHashMap<>();

@@ -27,10 +27,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A data directory with one replica, whose log has five entries, all of them applied. */
+@Tag("slow")
 class InspectCommandTest {
     private static final NodeId N1 = new NodeId("n1");
     private static final PartitionId P = new PartitionId("users", 3, 0);

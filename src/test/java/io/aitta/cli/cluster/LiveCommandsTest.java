@@ -51,6 +51,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the commands that show the current nodes, partitions and moves, and {@code join} and {@code wait-healthy}. */
 @Timeout(60)
+@Tag("slow")
 class LiveCommandsTest extends SingleNodeFixture {
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());
@@ -351,7 +352,6 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    @Tag("slow")
     void aFollowedListOutsideATerminalIsPrintedOnlyWhenItChanges() {
         var response = ListPartitionsResponse.newBuilder().setEpoch(50).addPartitions(whole());
         var asked = new AtomicInteger();

@@ -12,11 +12,13 @@ import io.aitta.proto.v1.KeyError;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.SetRequest;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 @Timeout(60)
+@Tag("slow")
 class OneKeyCommandsTest extends SingleNodeFixture {
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());

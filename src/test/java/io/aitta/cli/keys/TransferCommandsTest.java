@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Export and import, between two tables. */
 @Timeout(30)
+@Tag("slow")
 class TransferCommandsTest extends SingleNodeFixture {
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());

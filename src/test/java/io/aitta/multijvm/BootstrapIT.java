@@ -6,6 +6,7 @@ import io.aitta.config.Directories;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -19,6 +20,7 @@ class BootstrapIT {
     final Stage stage = new Stage();
 
     @Test
+    @Tag("nightly")
     void seedsThatEachListThemselvesFirstBootstrapOneCluster() throws IOException {
         var cluster = stage.cluster(Cluster.Plan.of(3));
         var n1 = cluster.node(1);

@@ -10,12 +10,14 @@ import java.time.Duration;
 import java.util.AbstractMap.SimpleImmutableEntry;
 import java.util.ArrayList;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A node is down while more and more data is written, with values of all sizes, and catches up while clients continue. */
 @Timeout(600)
+@Tag("nightly")
 class LagIT {
     /** More than a node retains, in MB. For a longer test: {@code -Daitta.lag.megabytes=500}. */
     private static final long TOO_MUCH = Long.getLong("aitta.lag.megabytes", 100);

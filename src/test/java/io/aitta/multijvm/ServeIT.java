@@ -16,6 +16,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -108,6 +109,7 @@ class ServeIT {
     }
 
     @Test
+    @Tag("nightly")
     void corruptFilesAreNamedAndTheNodeServesAgainOnceTheyAreRestored() throws IOException {
         var cluster = stage.cluster(Cluster.Plan.of(1)).start();
         var node = cluster.node(1);

@@ -86,6 +86,7 @@ class SizeIT {
     }
 
     @Test
+    @Tag("nightly")
     void overwritingTheSameKeysDoesNotFillTheDisk() {
         // The size rises and falls in cycles: the binlog frees whole segments, and the store compacts after four
         // flushes.

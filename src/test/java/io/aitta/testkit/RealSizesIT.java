@@ -6,12 +6,14 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.redis.RespClient;
 import java.util.Collections;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The default limits, with the heap that they need, through a node that is not the primary, and across its loss. */
 @Timeout(180)
+@Tag("nightly")
 class RealSizesIT {
     private static final String VALUE = "0123456789abcdef".repeat(1 << 20);
 

@@ -53,7 +53,8 @@ class LauncherTest {
     @Test
     void theLauncherBuildsOnceAndPassesArgumentsAndExitCodeThrough() throws Exception {
         Result first = run(Map.of(), "set", "a key", "*");
-        assertThat(first.text).contains("aitta: building, once", "mvn: -q -B -Dstyle.color=never -DskipTests package");
+        assertThat(first.text)
+                .contains("aitta: building, once", "mvn: -q -B -Dstyle.color=never -Dmaven.test.skip=true package");
         Result second = run(Map.of(), "set", "a key", "*", "");
         assertThat(second.text)
                 .doesNotContain("mvn")

@@ -78,7 +78,7 @@ record DirectoryStorage(Path root) implements BackupStorage {
                 DurableFile.rename(part, file);
                 // The directories above it may be new too.
                 for (Path below = parentOf(file); !below.equals(root); below = parentOf(below)) {
-                    DurableFile.syncDirectory(parentOf(below));
+                    DurableFile.syncParent(below);
                 }
                 return true;
             }
@@ -95,7 +95,7 @@ record DirectoryStorage(Path root) implements BackupStorage {
     public void delete(String name) throws IOException {
         Path file = root.resolve(name);
         Files.deleteIfExists(file);
-        DurableFile.syncDirectory(parentOf(file));
+        DurableFile.syncParent(file);
     }
 
     /** The parent of a path below the root. */

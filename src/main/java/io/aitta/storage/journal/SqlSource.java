@@ -83,7 +83,7 @@ final class SqlSource implements AutoCloseable {
             var reason = isClosed
                     ? new JournalException("the journal is closed")
                     : new JournalException(
-                            "the journal is not open: " + JournalException.rootMessage(whyNotOpen()), failure);
+                            "the journal is not open: " + JournalException.rootMessage(lastFailure()), failure);
             permit.release();
             throw reason;
         }
@@ -105,7 +105,7 @@ final class SqlSource implements AutoCloseable {
         return requireNonNull(connection, "the database is not open");
     }
 
-    private Throwable whyNotOpen() {
+    private Throwable lastFailure() {
         return requireNonNull(failure, "the database has not failed");
     }
 
@@ -202,7 +202,7 @@ final class SqlSource implements AutoCloseable {
                 if (isClose) {
                     return null;
                 }
-                throw JournalException.writeFailed(whyNotOpen());
+                throw JournalException.writeFailed(lastFailure());
             }
             Object result = watch(() -> method.invoke(target, arguments));
             if (method.getName().equals("executeUpdate")) {
@@ -217,7 +217,7 @@ final class SqlSource implements AutoCloseable {
             isReturned = true;
             try {
                 if (connection == null) {
-                    throw JournalException.writeFailed(whyNotOpen());
+                    throw JournalException.writeFailed(lastFailure());
                 }
                 long written = System.nanoTime();
                 watch(() -> {

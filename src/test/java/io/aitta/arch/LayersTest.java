@@ -1,5 +1,7 @@
 package io.aitta.arch;
 
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.AfterAll;
 import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -32,11 +34,6 @@ import org.junit.jupiter.api.Test;
 /** Checks which packages may use which others. ARCHITECTURE.md has a diagram. */
 @Tag("slow")
 class LayersTest {
-    private static final JavaClasses AITTA = new ClassFileImporter()
-            // Generated code: three quarters of the time, and no rule is about it.
-            .withImportOption(location -> !location.contains("/io/aitta/proto/"))
-            .importUrl(Main.class.getProtectionDomain().getCodeSource().getLocation());
-
     /** Each top-level package, and those that it may use besides {@code common}. */
     private static final Map<String, String> MAY_USE = Map.ofEntries(
             Map.entry("common", ""),
@@ -83,6 +80,22 @@ class LayersTest {
 
     private static final String[] PURE = {"io.aitta.common", "io.aitta.raft..", "io.aitta.kv..", "io.aitta.topology.."};
 
+    private static JavaClasses aitta;
+
+    @BeforeAll
+    static void importClasses() {
+        aitta = new ClassFileImporter()
+                // Generated code: three quarters of the time, and no rule is about it.
+                .withImportOption(location -> !location.contains("/io/aitta/proto/"))
+                .importUrl(Main.class.getProtectionDomain().getCodeSource().getLocation());
+    }
+
+    /** The classes take a quarter of the heap, which the later tests in this JVM need. */
+    @AfterAll
+    static void releaseClasses() {
+        aitta = null;
+    }
+
     @Test
     void thePurePackagesUseNoActorsClocksThreadsRandomnessOrLogging() {
         noClasses()
@@ -97,7 +110,7 @@ class LayersTest {
                         "java.time..",
                         "java.sql..",
                         "org.rocksdb..")
-                .check(AITTA);
+                .check(aitta);
         noClasses()
                 .that()
                 .resideInAnyPackage(PURE)
@@ -112,12 +125,12 @@ class LayersTest {
                 .orShould()
                 .dependOnClassesThat()
                 .belongToAnyOf(java.util.Random.class, Thread.class)
-                .check(AITTA);
+                .check(aitta);
     }
 
     @Test
     void onlyThePackageInternalsUsesTheInternalsOfPekkoAndH2() {
-        fence().check(AITTA);
+        fence().check(aitta);
     }
 
     @Test
@@ -175,7 +188,7 @@ class LayersTest {
                 .doNotHaveSimpleName("HeapShare")
                 .should()
                 .callMethod(Runtime.class, "maxMemory")
-                .check(AITTA);
+                .check(aitta);
     }
 
     @Test
@@ -188,7 +201,7 @@ class LayersTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("io.aitta.proto..", "com.google.protobuf..")
-                .check(AITTA);
+                .check(aitta);
     }
 
     @Test
@@ -215,7 +228,7 @@ class LayersTest {
                 .mayOnlyAccessLayers("topology", "balancer")
                 .whereLayer("membership")
                 .mayOnlyAccessLayers("topology", "balancer")
-                .check(AITTA);
+                .check(aitta);
     }
 
     @Test
@@ -232,7 +245,7 @@ class LayersTest {
                         "io.aitta.orchestrator..",
                         "io.aitta.topology..",
                         "io.aitta.storage..")
-                .check(AITTA);
+                .check(aitta);
     }
 
     /** The client hides its transport from users. Of the client, the transport knows only addresses and errors. */
@@ -244,14 +257,14 @@ class LayersTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("io.aitta.client.transport..")
-                .check(AITTA);
+                .check(aitta);
         noClasses()
                 .that()
                 .resideInAPackage("io.aitta.client.transport..")
                 .should()
                 .dependOnClassesThat(resideInAPackage("io.aitta.client")
                         .and(not(nameMatching("io\\.aitta\\.client\\.(Endpoint|AittaException.*)"))))
-                .check(AITTA);
+                .check(aitta);
     }
 
     /** The packages that serve requests, watchers and other nodes use the replicas. The replicas do not use them. */
@@ -277,7 +290,7 @@ class LayersTest {
                 .mayNotBeAccessedByAnyLayer()
                 .whereLayer("replicas")
                 .mayOnlyBeAccessedByLayers("routing", "watch", "agent")
-                .check(AITTA);
+                .check(aitta);
     }
 
     /** The classes that serve requests do not know the gRPC port. All ports share the classes directly in {@code api}. */
@@ -305,7 +318,7 @@ class LayersTest {
                 .mayOnlyBeAccessedByLayers("port", "scan", "watch")
                 .whereLayer("shared")
                 .mayNotAccessAnyLayer()
-                .check(AITTA);
+                .check(aitta);
     }
 
     /** Commands do not know who runs them. Administration uses the options of reads and writes, for the benchmark. */
@@ -335,7 +348,7 @@ class LayersTest {
                 .mayOnlyBeAccessedByLayers("aitta", "cluster")
                 .whereLayer("text")
                 .mayNotAccessAnyLayer()
-                .check(AITTA);
+                .check(aitta);
     }
 
     /** The API layer may use these types because the store builds a scan page once and the page is passed up unchanged. */
@@ -348,7 +361,7 @@ class LayersTest {
                 .dependOnClassesThat(resideInAPackage("io.aitta.storage.rocksdb..")
                         .and(not(nameMatching("io\\.aitta\\.storage\\.rocksdb\\.ReplicaStore\\$"
                                 + "(Page|Row|Estimate|Changes|Changed)"))))
-                .check(AITTA);
+                .check(aitta);
     }
 
     /** With an Arabic locale, numbers would have other digits. With a Turkish one, "I" would have another lower-case letter. */
@@ -367,7 +380,7 @@ class LayersTest {
                 .callMethod(java.io.PrintStream.class, "printf", String.class, Object[].class)
                 .orShould()
                 .callMethod(java.time.format.DateTimeFormatter.class, "ofPattern", String.class)
-                .check(AITTA);
+                .check(aitta);
     }
 
     /** Fails for a new top-level package too, until it has its place in {@link #MAY_USE}. */
@@ -382,7 +395,7 @@ class LayersTest {
         for (var layer : MAY_USE.entrySet()) {
             layers = layers.whereLayer(layer.getKey()).mayOnlyAccessLayers(("common " + layer.getValue()).split(" "));
         }
-        layers.check(AITTA);
+        layers.check(aitta);
     }
 
     @Test
@@ -393,7 +406,7 @@ class LayersTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("picocli..")
-                .check(AITTA);
+                .check(aitta);
     }
 
     @Test
@@ -404,12 +417,12 @@ class LayersTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("software.amazon..")
-                .check(AITTA);
+                .check(aitta);
     }
 
     @Test
     void theTopLevelPackagesFormNoCycle() {
-        slices().matching("io.aitta.(*)..").should().beFreeOfCycles().check(AITTA);
+        slices().matching("io.aitta.(*)..").should().beFreeOfCycles().check(aitta);
     }
 
     @Test
@@ -462,7 +475,7 @@ class LayersTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("io.aitta." + part)
-                .check(AITTA);
+                .check(aitta);
     }
 
     private static void doesNotUse(String part, String... others) {
@@ -472,7 +485,7 @@ class LayersTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage(inAitta(others))
-                .check(AITTA);
+                .check(aitta);
     }
 
     private static String[] inAitta(String... packages) {

@@ -176,9 +176,11 @@ class ChangeFeedTest extends SingleNodeFixture {
             set("k" + i, "x".repeat(500_000));
         }
         var failure = new AtomicReference<AittaException.Rejected>();
-        // The node removes old entries at its next checkpoint.
+        // The node removes old entries at its next checkpoint. Until then, each attempt receives megabytes, so the
+        // attempts bypass the proxy, which would keep them all.
+        var direct = aitta.client().table("default");
         Eventually.holds(() -> {
-            try (var late = table.watch(WatchTarget.table(), token)) {
+            try (var late = direct.watch(WatchTarget.table(), token)) {
                 assertThatThrownBy(late::take).isInstanceOfSatisfying(AittaException.Rejected.class, failure::set);
                 assertThatThrownBy(() -> get(late.next())).hasCause(failure.get());
             }

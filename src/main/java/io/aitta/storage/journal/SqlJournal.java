@@ -76,6 +76,11 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
         thread.start();
     }
 
+    /** Whether {@link #close} has been called. */
+    boolean isClosing() {
+        return closing;
+    }
+
     boolean isRemote() {
         return database instanceof PostgresDatabase;
     }

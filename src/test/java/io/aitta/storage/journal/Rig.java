@@ -1,5 +1,7 @@
 package io.aitta.storage.journal;
 
+import com.google.common.collect.Maps;
+import java.util.HashMap;
 import com.google.common.base.Supplier;
 import com.google.common.base.Suppliers;
 import com.google.common.reflect.Reflection;
@@ -45,7 +47,11 @@ final class Rig {
     private static final Supplier<ActorSystem> SYSTEM =
             Suppliers.memoize(() -> ActorSystem.create("rig", with(Map.of("pekko.daemonic", true))));
 
-    private static final Map<SqlJournal, JdbcExtensions.JournalDao> DAOS = new ConcurrentHashMap<>();
+    /** A DAO, and the materializer of its write queue. The queue keeps the journal on the heap until it is shut down. */
+    private record Writer(JdbcExtensions.JournalDao dao, Materializer materializer) {}
+
+    /** Guarded by the class. */
+    private static final Map<SqlJournal, Writer> WRITERS = new HashMap<>();
 
     private Rig() {}
 
@@ -163,20 +169,31 @@ final class Rig {
         }
         var write = AtomicWrite.apply(PersistentRepr.apply(payload, sequenceNumber, id, "", false, null, "writer"));
         var writes = CollectionConverters.asScala(List.of(write)).toList();
-        return FutureConverters.asJava(
-                        DAOS.computeIfAbsent(journal.sql(), Rig::dao).asyncWriteMessages(writes))
+        return FutureConverters.asJava(writerOf(journal.sql()).dao().asyncWriteMessages(writes))
                 .thenRun(() -> {});
     }
 
-    private static JdbcExtensions.JournalDao dao(SqlJournal sql) {
+    private static synchronized Writer writerOf(SqlJournal sql) {
+        if (!WRITERS.containsKey(sql)) {
+            // A closed H2 database still takes 2 to 3 MB, and the tests open a hundred in one JVM.
+            var ofClosedJournals = Maps.filterKeys(WRITERS, SqlJournal::isClosing);
+            ofClosedJournals.values().forEach(writer -> writer.materializer().shutdown());
+            ofClosedJournals.clear();
+        }
+        return WRITERS.computeIfAbsent(sql, Rig::newWriter);
+    }
+
+    private static Writer newWriter(SqlJournal sql) {
         var system = SYSTEM.get();
-        return new JdbcExtensions.JournalDao(
+        var materializer = Materializer.createMaterializer(system);
+        var dao = new JdbcExtensions.JournalDao(
                 sql.slick(),
                 sql.profile(),
                 new JournalConfig(system.settings().config().getConfig("jdbc-journal")),
                 SerializationExtension.get(system),
                 system.dispatcher(),
-                Materializer.matFromSystem(system));
+                materializer);
+        return new Writer(dao, materializer);
     }
 
     static List<EventRow> rows(Journal journal, String id) {

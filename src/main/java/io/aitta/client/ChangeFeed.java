@@ -133,7 +133,7 @@ public final class ChangeFeed implements AutoCloseable {
      * @return empty if there was no change in that time
      */
     public Optional<Change> poll(Duration timeout) {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        long deadline = System.nanoTime() + Math.max(0, TimeUnit.NANOSECONDS.convert(timeout));
         Change change;
         boolean wasLast;
         synchronized (this) {

@@ -38,6 +38,9 @@ import org.jspecify.annotations.Nullable;
  * call completes with its response, at its deadline, or when the retry budget is exhausted.
  */
 final class RetryingInvoker {
+    /** A longer deadline stands for no deadline. It is shortened, so that sums of nanoseconds cannot overflow. */
+    private static final Duration MAX_DEADLINE = Duration.ofDays(36_500);
+
     private static final Backoff BACKOFF_MILLIS = new Backoff(20, 500);
     /**
      * The minimum timeout of an attempt. Most attempts get half of the remaining time, so that a silent node cannot use
@@ -85,7 +88,8 @@ final class RetryingInvoker {
     /** Starts a call. If the future fails, it is always with an {@link AittaException}. */
     <Q, R, T> AittaFuture<T> begin(RetryableCall<Q, R, T> call, Duration deadline) {
         runOnFirstCall();
-        var attempts = new Attempts<>(call, System.nanoTime() + deadline.toNanos());
+        long nanos = (deadline.compareTo(MAX_DEADLINE) < 0 ? deadline : MAX_DEADLINE).toNanos();
+        var attempts = new Attempts<>(call, System.nanoTime() + nanos);
         attempts.next();
         return attempts.result;
     }

@@ -33,6 +33,7 @@ import io.grpc.Status;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
@@ -84,6 +85,13 @@ class AittaClientTest extends SingleNodeFixture {
         proxy.hangNext();
         var withLongDeadline = client.table("default").withDeadline(Duration.ofSeconds(2));
         assertThat(withLongDeadline.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
+    }
+
+    @Test
+    void aDeadlineMayBeLongerThanALongOfNanoseconds() {
+        var unlimited = table.withDeadline(ChronoUnit.FOREVER.getDuration());
+        unlimited.set(utf8("a"), utf8("1")).await();
+        assertThat(unlimited.get(utf8("a")).await().orElseThrow().utf8()).isEqualTo("1");
     }
 
     @Test

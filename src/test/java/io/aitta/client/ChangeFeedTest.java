@@ -11,6 +11,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.WatchResponse;
 import io.grpc.Status;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -197,6 +198,15 @@ class ChangeFeedTest extends SingleNodeFixture {
             assertThat(expired.reason()).isEqualTo(ErrorReason.TOKEN_EXPIRED);
             assertThat(expired.oldestToken()).isNotEqualTo(oldest);
             return firstChangeAfter(expired.oldestToken());
+        }
+    }
+
+    @Test
+    void theTimeoutOfAPollMayBeLongerThanALongOfNanoseconds() throws Exception {
+        try (var feed = watch(WatchTarget.table())) {
+            set("k", "v");
+            assertThat(feed.poll(ChronoUnit.FOREVER.getDuration()).orElseThrow().key())
+                    .isEqualTo(bytes("k"));
         }
     }
 

@@ -29,8 +29,10 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.TypeConversionException;
 
 /** Benchmarks a cluster. */
 @Command(
@@ -299,10 +301,12 @@ final class BenchCommand extends CliCommand {
     }
 
     /** Parses a duration that may be zero. */
-    private static final class WarmUp implements picocli.CommandLine.ITypeConverter<Duration> {
+    private static final class WarmUp implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
-            return text.equals("0") ? Duration.ZERO : Durations.parsePositive(text);
+            return Durations.parse(text)
+                    .orElseThrow(
+                            () -> new TypeConversionException("'" + text + "' is not a time, such as 0, 500ms or 30s"));
         }
     }
 }

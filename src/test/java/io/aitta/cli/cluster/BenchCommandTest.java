@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(60)
 @Tag("slow")
 class BenchCommandTest extends SingleNodeFixture {
-    private static final String BRIEF = " --keys 50 --clients 4 --duration 200ms --warm-up 0";
+    private static final String BRIEF = " --keys 50 --clients 4 --duration 200ms --warm-up 0s";
 
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());

@@ -7,6 +7,7 @@ import com.google.rpc.Code;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import com.google.rpc.Status;
+import io.aitta.common.Exceptions;
 import io.aitta.kv.types.ValueTypes;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.proto.record.v1.RejectedOutcome;
@@ -78,7 +79,7 @@ public final class ApiException extends RuntimeException {
             return known;
         }
         if (failure instanceof AccessDenied denied) {
-            return of(denied.reason(), String.valueOf(denied.getMessage()));
+            return of(denied.reason(), Exceptions.messageOf(denied));
         }
         if (failure instanceof PeerClosedStreamException || failure instanceof StreamTcpException) {
             return of(ErrorReason.MALFORMED_REQUEST, "the client closed the stream before its message was complete");

@@ -9,6 +9,7 @@ import io.aitta.backup.LogBatch.Header;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.client.AittaException;
 import io.aitta.common.Backoff;
+import io.aitta.common.Exceptions;
 import io.aitta.common.Feature;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
@@ -248,7 +249,7 @@ public final class ContinuousBackup implements AutoCloseable {
         if (failure instanceof AittaException ofCluster) {
             return ofCluster.messageWithReason();
         }
-        return failure instanceof BackupException ? String.valueOf(failure.getMessage()) : failure.toString();
+        return failure instanceof BackupException ? Exceptions.messageOf(failure) : failure.toString();
     }
 
     /** Returns false if the backup was stopped. */

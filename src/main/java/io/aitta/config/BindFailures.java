@@ -1,5 +1,6 @@
 package io.aitta.config;
 
+import io.aitta.common.Exceptions;
 import io.aitta.common.HostPort;
 import java.net.BindException;
 import java.net.UnknownHostException;
@@ -13,7 +14,7 @@ public final class BindFailures {
     public static ConfigException explained(String host, int port, String flag, Throwable failure) {
         String where = "cannot listen on " + HostPort.of(host, port) + ": ";
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-            String message = String.valueOf(cause.getMessage());
+            String message = Exceptions.messageOf(cause);
             if (cause instanceof BindException && message.contains("in use")) {
                 return new ResourceUnavailableException(
                         where + "another process has this port; stop that process, or choose another port with " + flag,

@@ -3,6 +3,7 @@ package io.aitta.config;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -191,6 +192,6 @@ public final class DataDirectory implements AutoCloseable {
         if (failure instanceof FileSystemException named && named.getReason() != null) {
             return named.getReason().toLowerCase(java.util.Locale.ROOT) + " (" + named.getFile() + ")";
         }
-        return String.valueOf(failure.getMessage());
+        return Exceptions.messageOf(failure);
     }
 }

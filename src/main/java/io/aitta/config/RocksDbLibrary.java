@@ -1,5 +1,6 @@
 package io.aitta.config;
 
+import io.aitta.common.Exceptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -76,7 +77,7 @@ public final class RocksDbLibrary {
 
     /** The failure message, without the library path that the JVM prepends twice. */
     private static String reason(Throwable failure) {
-        String message = String.valueOf(failure.getMessage());
+        String message = Exceptions.messageOf(failure);
         return message.substring(message.lastIndexOf(": ") + 1).strip();
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.inspect;
 
+import io.aitta.common.Exceptions;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -94,7 +95,7 @@ final class BinlogInspection {
             readRows(checkpointRow);
         } catch (JournalException corrupt) {
             isStateTracked = false;
-            problem(lastRow, String.valueOf(corrupt.getMessage()));
+            problem(lastRow, Exceptions.messageOf(corrupt));
         }
         var log = state.durable().log();
         if (isStateTracked) {
@@ -196,7 +197,7 @@ final class BinlogInspection {
             observer.accept(row, event);
         } catch (JournalFormatException | IllegalArgumentException | IllegalStateException corrupt) {
             isStateTracked &= !isNew;
-            problem(row.sequenceNumber(), String.valueOf(corrupt.getMessage()));
+            problem(row.sequenceNumber(), Exceptions.messageOf(corrupt));
         }
     }
 

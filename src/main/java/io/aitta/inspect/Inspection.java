@@ -1,5 +1,6 @@
 package io.aitta.inspect;
 
+import io.aitta.common.Exceptions;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.journal.JournalException;
@@ -87,7 +88,7 @@ public final class Inspection {
     }
 
     private static Defect unreadable(String where, RuntimeException failure) {
-        return new Defect("", where, String.valueOf(failure.getMessage()));
+        return new Defect("", where, Exceptions.messageOf(failure));
     }
 
     private static StoreReport.Replica report(OfflineStore.Replica replica) {

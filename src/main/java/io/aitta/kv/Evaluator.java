@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.Exceptions;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
@@ -994,7 +995,7 @@ public final class Evaluator {
             } catch (MeteredRows.LimitExceeded exceeded) {
                 return Rejected.outcome(exceeded.reason, exceeded.getMessage());
             } catch (Limits.Exceeded exceeded) {
-                return Rejected.outcome(ErrorReason.REQUEST_TOO_LARGE, String.valueOf(exceeded.getMessage()));
+                return Rejected.outcome(ErrorReason.REQUEST_TOO_LARGE, Exceptions.messageOf(exceeded));
             } catch (WorkMemory.Exhausted busy) {
                 return null;
             } catch (WrongPartition foreignKey) {

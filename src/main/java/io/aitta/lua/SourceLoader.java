@@ -1,5 +1,6 @@
 package io.aitta.lua;
 
+import io.aitta.common.Exceptions;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
@@ -72,7 +73,7 @@ final class SourceLoader {
             verifyFunction(bytecode);
             return 0;
         } catch (LuaError unsafe) {
-            return stack.push(String.valueOf(unsafe.getMessage()));
+            return stack.push(Exceptions.messageOf(unsafe));
         }
     }
 

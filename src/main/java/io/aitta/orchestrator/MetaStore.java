@@ -3,6 +3,7 @@ package io.aitta.orchestrator;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.Exceptions;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
@@ -313,7 +314,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
 
     private static String describe(Throwable failure) {
         Throwable cause = failure.getCause() != null ? failure.getCause() : failure;
-        return String.valueOf(cause.getMessage() != null ? cause.getMessage() : cause);
+        return Exceptions.messageOf(cause);
     }
 
     private static TransactionOperation set(byte[] key, ByteString value) {

@@ -3,6 +3,7 @@ package io.aitta.orchestrator;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.Message;
+import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.OrchestratorMessage.Change;
@@ -183,7 +184,7 @@ public final class OrchestratorClient {
                 .handle((changes, failure) -> failure == null
                         ? new HistoryReply.Found<>(
                                 changes.stream().map(EpochRecord::getHistory).toList())
-                        : new HistoryReply.Rejected<>(ErrorReason.NO_QUORUM, String.valueOf(failure.getMessage())));
+                        : new HistoryReply.Rejected<>(ErrorReason.NO_QUORUM, Exceptions.messageOf(failure)));
     }
 
     /**

@@ -2,6 +2,7 @@ package io.aitta.orchestrator;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
@@ -218,7 +219,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         Throwable failure =
                 thrown instanceof CompletionException && thrown.getCause() != null ? thrown.getCause() : thrown;
         if (!(failure instanceof UncheckedIOException)) {
-            return rejected("CANNOT_REMEMBER", String.valueOf(failure.getMessage()));
+            return rejected("CANNOT_REMEMBER", Exceptions.messageOf(failure));
         }
         getContext().getLog().warn("{}; trying again", failure.getMessage());
         timers.startSingleTimer(new RegistrarMessage.RememberAgain(), WRITE_RETRY);

@@ -1,6 +1,7 @@
 package io.aitta.transfer;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Exceptions;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.CharacterCodingException;
@@ -69,7 +70,7 @@ public record FileRows(InputStream in, RowFormat format) implements Pump.Source<
             }
             pump.write(new Line(reader.line(), rowsBefore), row);
         } catch (Row.InvalidRowException e) {
-            pump.invalid(new Line(reader.line(), rowsBefore), String.valueOf(e.getMessage()));
+            pump.invalid(new Line(reader.line(), rowsBefore), Exceptions.messageOf(e));
         }
         return true;
     }

@@ -2,6 +2,7 @@ package io.aitta.transfer;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
+import io.aitta.common.Exceptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.HashSet;
@@ -228,7 +229,7 @@ public final class Pump<O> {
     private void settled(O origin, Row row, Boolean written, @Nullable AittaException error) {
         keys.remove(row.key());
         if (error != null) {
-            fail(new Failure<>(origin, row.offset(), String.valueOf(error.getMessage()), Optional.of(error)));
+            fail(new Failure<>(origin, row.offset(), Exceptions.messageOf(error), Optional.of(error)));
             return;
         }
         if (!origin.equals(lastOrigin)) {

@@ -7,6 +7,7 @@ import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.TextSanitizer;
 import io.aitta.api.keys.RedisCalls;
+import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.security.AccessDenied;
@@ -101,7 +102,7 @@ final class GrpcAuthorizer {
     }
 
     private ApiException rejected(String who, String from, String action, AccessDenied denied) {
-        audit.rejected(who, from, "grpc " + action, denied.reason().name(), String.valueOf(denied.getMessage()));
+        audit.rejected(who, from, "grpc " + action, denied.reason().name(), Exceptions.messageOf(denied));
         return ApiException.of(denied);
     }
 

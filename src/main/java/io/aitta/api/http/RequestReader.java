@@ -14,6 +14,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.aitta.api.ApiException;
+import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.HashMap;
 import java.util.List;
@@ -133,7 +134,7 @@ final class RequestReader {
                         .merge(JSON.createObjectNode().set(name, value).toString(), message);
             } catch (InvalidProtocolBufferException | IllegalStateException | UnsupportedOperationException e) {
                 // The parser throws the last two exception types for some type mismatches in nested fields.
-                throw bad(name, name + ": " + shortened(String.valueOf(e.getMessage())));
+                throw bad(name, name + ": " + shortened(Exceptions.messageOf(e)));
             }
         });
         return message.build();

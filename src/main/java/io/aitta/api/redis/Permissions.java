@@ -3,6 +3,7 @@ package io.aitta.api.redis;
 import io.aitta.api.ApiException;
 import io.aitta.api.redis.Command.Right;
 import io.aitta.api.redis.resp.Errors;
+import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.AccessDenied;
 import io.aitta.security.Authorizer;
@@ -59,7 +60,7 @@ public final class Permissions {
                             client.address,
                             "redis connection",
                             denied.reason().name(),
-                            String.valueOf(denied.getMessage()));
+                            Exceptions.messageOf(denied));
             client.outbox.disconnect();
         }
     }
@@ -124,11 +125,7 @@ public final class Permissions {
         protection
                 .audit()
                 .rejected(
-                        who,
-                        client.address,
-                        "redis " + action,
-                        denied.reason().name(),
-                        String.valueOf(denied.getMessage()));
+                        who, client.address, "redis " + action, denied.reason().name(), Exceptions.messageOf(denied));
     }
 
     /** @throws RedisException if the quota of the client's table is exhausted */

@@ -2,6 +2,7 @@ package io.aitta.cli.command;
 
 import com.google.protobuf.ByteString;
 import io.aitta.cli.text.Text;
+import io.aitta.common.Exceptions;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.AccessDeniedException;
@@ -28,7 +29,7 @@ public final class ValueFiles {
         if (failure instanceof FileSystemException named && named.getReason() == null) {
             return Text.quote(named.getFile()) + " is in the way";
         }
-        return String.valueOf(failure.getMessage());
+        return Exceptions.messageOf(failure);
     }
 
     public static ByteString read(Path file) {

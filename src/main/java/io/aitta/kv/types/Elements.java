@@ -3,6 +3,7 @@ package io.aitta.kv.types;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Exceptions;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.MeteredRows;
 import io.aitta.kv.Rejected;
@@ -127,7 +128,7 @@ public final class Elements {
         try {
             return PackedRows.of(header);
         } catch (IllegalArgumentException malformed) {
-            throw rows.corrupt(String.valueOf(malformed.getMessage()));
+            throw rows.corrupt(Exceptions.messageOf(malformed));
         }
     }
 

@@ -2,6 +2,7 @@ package io.aitta.partition.agent;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Exceptions;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.partition.agent.Digest.State;
@@ -178,7 +179,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         try {
             return new Taken(key, replica.store().view());
         } catch (StoreException failure) {
-            return new NotTaken(key, String.valueOf(failure.getMessage()));
+            return new NotTaken(key, Exceptions.messageOf(failure));
         }
     }
 
@@ -239,7 +240,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
             end(run, new Digest(State.DONE, run.now.index(), run.now.term(), content, ""));
         } catch (StoreException failure) {
             getContext().getLog().warn("Reading {} to compare it failed", run.key.partition(), failure);
-            end(run, Digest.failed(String.valueOf(failure.getMessage())));
+            end(run, Digest.failed(Exceptions.messageOf(failure)));
         }
         return false;
     }

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.Exceptions;
 import io.aitta.kv.WorkMemory;
 import io.aitta.kv.WrongPartition;
 import io.aitta.kv.rows.RowReader;
@@ -217,7 +218,7 @@ final class ReadQueue {
         try {
             return serve.getAsBoolean();
         } catch (WrongPartition wrong) {
-            read.reject(ErrorReason.WRONG_PARTITION, String.valueOf(wrong.getMessage()));
+            read.reject(ErrorReason.WRONG_PARTITION, Exceptions.messageOf(wrong));
             return true;
         } catch (WorkMemory.Exhausted busy) {
             read.reject(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);

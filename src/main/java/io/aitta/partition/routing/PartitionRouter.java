@@ -2,6 +2,7 @@ package io.aitta.partition.routing;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Exceptions;
 import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -279,7 +280,7 @@ public final class PartitionRouter implements PartitionAccess {
                 isCold = true;
             } catch (WrongPartition wrong) {
                 return CompletableFuture.completedFuture(
-                        new Rejection(ErrorReason.WRONG_PARTITION, String.valueOf(wrong.getMessage())));
+                        new Rejection(ErrorReason.WRONG_PARTITION, Exceptions.messageOf(wrong)));
             } catch (WorkMemory.Exhausted busy) {
                 return CompletableFuture.completedFuture(
                         new Rejection(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE));

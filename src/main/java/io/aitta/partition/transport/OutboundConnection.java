@@ -2,6 +2,7 @@ package io.aitta.partition.transport;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.health.HealthMonitor;
 import io.aitta.partition.transport.PeerFrames.Type;
@@ -251,7 +252,7 @@ final class OutboundConnection {
                     node,
                     host,
                     port,
-                    why.getMessage() == null ? why.toString() : why.getMessage());
+                    Exceptions.messageOf(why));
         }
         for (int i = queue.size(); i > 0; i--) {
             dequeued(queue.poll());

@@ -1,6 +1,7 @@
 package io.aitta.storage.journal;
 
 import com.google.common.base.Throwables;
+import io.aitta.common.Exceptions;
 import io.aitta.config.DataDirectory;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +45,6 @@ public final class JournalException extends RuntimeException {
     /** The message of the underlying I/O error, which H2 wraps in its own exceptions. */
     static String rootMessage(Throwable failure) {
         Throwable root = Throwables.getRootCause(failure);
-        return root.getMessage() == null ? root.toString() : root.getMessage();
+        return Exceptions.messageOf(root);
     }
 }

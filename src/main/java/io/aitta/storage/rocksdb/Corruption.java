@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import com.google.common.base.Throwables;
 import io.aitta.common.CorruptDataException;
+import io.aitta.common.Exceptions;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -26,7 +27,7 @@ public final class Corruption {
                         || cause instanceof RocksDBException rocks
                                 && rocks.getStatus() != null
                                 && rocks.getStatus().getCode() == Status.Code.Corruption)
-                .map(cause -> String.valueOf(cause.getMessage()).strip())
+                .map(cause -> Exceptions.messageOf(cause).strip())
                 .findFirst();
     }
 

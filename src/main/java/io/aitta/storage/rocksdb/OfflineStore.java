@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.TextFormat;
+import io.aitta.common.Exceptions;
 import io.aitta.common.PartitionId;
 import io.aitta.config.RocksDbLibrary;
 import io.aitta.kv.rows.RowLayout;
@@ -334,7 +335,7 @@ public final class OfflineStore {
                 problem(replica.partition, where, "its packed rows are not in the order of their names");
             }
         } catch (IllegalArgumentException malformed) {
-            problem(replica.partition, where, String.valueOf(malformed.getMessage()));
+            problem(replica.partition, where, Exceptions.messageOf(malformed));
         }
     }
 

@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.Exceptions;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.rows.FieldKey;
 import io.aitta.kv.rows.KeySpan;
@@ -150,7 +151,7 @@ final class RocksView implements ReplicaStore.View {
                         .forEach((name, value) -> rows.add(new ReplicaStore.Row(
                                 key, name, new Value(value.toByteArray(), 0, 0, 0, stored.getType()))));
             } catch (IllegalArgumentException malformed) {
-                throw StoreException.corrupt(String.valueOf(malformed.getMessage()));
+                throw StoreException.corrupt(Exceptions.messageOf(malformed));
             }
         }
         rows.add(new ReplicaStore.Row(key, Value.of(stored)));

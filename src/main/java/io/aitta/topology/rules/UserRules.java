@@ -3,6 +3,7 @@ package io.aitta.topology.rules;
 import static io.aitta.topology.rules.Validation.rejectField;
 import static io.aitta.topology.rules.Validation.rejectIf;
 
+import io.aitta.common.Exceptions;
 import io.aitta.common.UserSyntax;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.CreateUserRequest;
@@ -215,7 +216,7 @@ final class UserRules {
         try {
             syntax.run();
         } catch (IllegalArgumentException wrong) {
-            rejectField(true, ErrorReason.BAD_USER, field, String.valueOf(wrong.getMessage()));
+            rejectField(true, ErrorReason.BAD_USER, field, Exceptions.messageOf(wrong));
         }
     }
 }

@@ -2,6 +2,7 @@ package io.aitta.transfer.redis;
 
 import com.google.common.base.Throwables;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Exceptions;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;
 import java.io.IOException;
@@ -77,7 +78,7 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
                 try {
                     redis.read(key, row -> pump.write(origin, row));
                 } catch (JedisDataException e) {
-                    pump.invalid(origin, String.valueOf(e.getMessage()));
+                    pump.invalid(origin, Exceptions.messageOf(e));
                 }
             }
             cursor = page.cursor();

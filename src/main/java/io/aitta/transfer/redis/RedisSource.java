@@ -2,6 +2,7 @@ package io.aitta.transfer.redis;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Exceptions;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.stream.IdempotentIds;
@@ -259,7 +260,7 @@ final class RedisSource implements AutoCloseable {
                 return Lists.transform(
                         call("HPEXPIRETIME", arguments.items().toArray()).list(), Reply::number);
             } catch (JedisDataException e) {
-                if (!String.valueOf(e.getMessage()).startsWith("ERR unknown command")) {
+                if (!Exceptions.messageOf(e).startsWith("ERR unknown command")) {
                     throw e;
                 }
                 mayExpireFields = false;

@@ -1,5 +1,6 @@
 package io.aitta.transfer.redis;
 
+import io.aitta.common.Exceptions;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -55,7 +56,7 @@ final class ReplicationLag implements AutoCloseable {
             behindBytes = Math.max(0, offset - appliedOffset);
             problem = null;
         } catch (IOException | JedisException e) {
-            problem = String.valueOf(e.getMessage());
+            problem = Exceptions.messageOf(e);
             close();
         }
     }
@@ -96,7 +97,7 @@ final class ReplicationLag implements AutoCloseable {
             source = null;
         } catch (JedisException broken) {
             // Jedis could not send what it had buffered, and has closed the socket anyway.
-            problem = String.valueOf(broken.getMessage());
+            problem = Exceptions.messageOf(broken);
         }
     }
 }

@@ -147,12 +147,13 @@ final class AdminCommands {
                 .isEmpty());
     }
 
-    /** Repeats {@code aitta check --deep} until it has compared all replicas and found them equal. */
+    /** Repeats {@code aitta check --deep} until it has compared all replicas, and asserts that they are equal. */
     static void awaitEqualReplicas(Shell shell, Duration limit) {
         var output = new AtomicReference<String>();
-        Await.until(() -> "all replicas are compared and equal: " + output, limit, () -> {
+        Await.until(() -> "all replicas are compared: " + output, limit, () -> {
             var compared = shell.run("--timeout", "30s", "check", "--deep");
             output.set(compared.out() + compared.err());
+            assertThat(output.get()).doesNotContainPattern(" equal, [1-9]\\d* different");
             return output.get().contains(" equal, 0 different, 0 not compared");
         });
     }

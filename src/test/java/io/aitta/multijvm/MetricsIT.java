@@ -26,6 +26,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.assertj.core.api.Assertions;
@@ -155,9 +156,14 @@ class MetricsIT {
             client.table(table).set(utf8("key-0"), utf8("value")).await();
             return admin.getInfo(ofTable).getTraffic().getWritesPerSecond() > 0;
         });
-        GetInfoResponse info = admin.getInfo(GetInfoRequest.getDefaultInstance());
+        var latest = new AtomicReference<GetInfoResponse>();
+        Await.until("all nodes respond in time", LIMIT, () -> {
+            client.table(table).set(utf8("key-0"), utf8("value")).await();
+            latest.set(admin.getInfo(GetInfoRequest.getDefaultInstance()));
+            return latest.get().getNodesList().stream().allMatch(node -> node.getResponded());
+        });
+        GetInfoResponse info = latest.get();
         assertThat(info.getNodesList()).hasSize(3).allSatisfy(node -> {
-            assertThat(node.getResponded()).isTrue();
             assertThat(node.getDiskFreeBytes()).isPositive();
             assertThat(node.getJournalBytes()).isPositive();
             var process = node.getProcess();
@@ -179,8 +185,10 @@ class MetricsIT {
                         .at("/threshold_millis")
                         .asDouble())
                 .isEqualTo(100);
-        assertThat(admin.getSlowLog(GetSlowLogRequest.newBuilder().setLimit(10).build())
-                        .getSilentNodesList())
-                .isEmpty();
+        var newest = GetSlowLogRequest.newBuilder().setLimit(10).build();
+        Await.until(
+                "all nodes report their slow logs",
+                LIMIT,
+                () -> admin.getSlowLog(newest).getSilentNodesCount() == 0);
     }
 }

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.api.redis.RespClient;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.Replica;
+import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.SplitTableRequest;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -54,6 +56,7 @@ class RedisWaitingIT {
     void clientsAreServedInOrderAcrossNodesThroughASplitAndAFailover() {
         everyMessageAfterASubscriptionArrivesInOrder();
 
+        awaitPreferredPrimaries(1);
         var victim = cluster.node(3);
         var survivors = cluster.allBut(victim);
         var producer = connect(survivors.get(0));
@@ -89,12 +92,7 @@ class RedisWaitingIT {
                         .setName(TABLE)
                         .setPartitions(2)
                         .build());
-        Await.until(
-                "the split is done",
-                () -> cluster.topology().getPartitionsList().stream()
-                                .filter(partition -> partition.getTable().equals(TABLE) && partition.getTerm() > 0)
-                                .count()
-                        == 2);
+        awaitPreferredPrimaries(2);
         serveFour.run();
 
         new AdminCommands(cluster).transferPrimary(TABLE, 1, victim.id);
@@ -102,6 +100,23 @@ class RedisWaitingIT {
         serveFour.run();
         assertThat(connect(survivors.get(1)).call("PUBLISH", channel, "end")).isEqualTo(1L);
         assertThat(events.reply()).isEqualTo(List.of("message", channel, "end"));
+    }
+
+    /**
+     * Waits until the balancer has no primary of the table left to transfer. During a transfer, a push may overtake the
+     * waiters that register with the new primary.
+     */
+    private void awaitPreferredPrimaries(int partitions) {
+        Await.until(
+                "the preferred replicas are the primaries, each on a different node",
+                () -> cluster.topology().getPartitionsList().stream()
+                                .filter(partition -> partition.getTable().equals(TABLE) && partition.getTerm() > 0)
+                                .map(partition -> partition.getReplicas(0))
+                                .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY)
+                                .map(Replica::getNode)
+                                .distinct()
+                                .count()
+                        == partitions);
     }
 
     private void everyMessageAfterASubscriptionArrivesInOrder() {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
+import io.aitta.proto.v1.Role;
 import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.List;
@@ -77,8 +78,9 @@ class RegionsIT {
 
     private static void assertPrimariesAndOrchestratorOn(List<NodeProcess> region, Cluster cluster) {
         assertThat(cluster.orchestrator()).isIn(region);
-        assertThat(region.stream().mapToInt(cluster::primariesOn).sum())
-                .isEqualTo(cluster.topology().getPartitionsCount());
+        assertThat(cluster.topology().getPartitionsList()).allMatch(partition -> partition.getReplicasList().stream()
+                .anyMatch(replica ->
+                        replica.getRole() == Role.ROLE_PRIMARY && region.contains(cluster.node(replica.getNode()))));
     }
 
     private static String body(NodeProcess node, String path) {
@@ -87,7 +89,7 @@ class RegionsIT {
 
     /** Returns the output of the command. */
     private static String succeed(Shell shell, String line) {
-        var result = shell.runLine(line);
+        var result = shell.runLine("--timeout 30s " + line);
         assertThat(result.status()).as(line + ": " + result.err()).isZero();
         return result.out();
     }

@@ -109,8 +109,7 @@ class SplitIT {
         assertThat(load.repeatedChanges())
                 .as("changes that the watch has reported twice")
                 .isZero();
-        var compared = new Shell(cluster.node(1).endpoint().toString()).run("--timeout", "30s", "check", "--deep");
-        assertThat(compared.out() + compared.err()).contains(" equal, 0 different, 0 not compared");
+        AdminCommands.awaitEqualReplicas(new Shell(cluster.node(1).endpoint().toString()), Duration.ofMinutes(1));
         client.admin().dropTable(DropTableRequest.newBuilder().setName(TABLE).build());
     }
 }

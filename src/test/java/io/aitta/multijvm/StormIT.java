@@ -62,7 +62,6 @@ class StormIT {
         }
         heavy.verifyWithoutFaults();
         stage.say("%d of %d heavy writes were acknowledged", heavy.acknowledged(), heavy.sent());
-        var compared = new Shell(cluster.node(1).endpoint().toString()).run("--timeout", "30s", "check", "--deep");
-        assertThat(compared.out() + compared.err()).contains(" equal, 0 different, 0 not compared");
+        AdminCommands.awaitEqualReplicas(new Shell(cluster.node(1).endpoint().toString()), Duration.ofMinutes(1));
     }
 }

@@ -1,9 +1,8 @@
 package io.aitta.storage.journal;
 
-import com.google.common.collect.Maps;
-import java.util.HashMap;
 import com.google.common.base.Supplier;
 import com.google.common.base.Suppliers;
+import com.google.common.collect.Maps;
 import com.google.common.reflect.Reflection;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
@@ -15,10 +14,10 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.sql.SQLException;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.ActorSystem;

@@ -222,11 +222,12 @@ public final class ContinuousBackup implements AutoCloseable {
                     listener.note(name + " works again");
                 }
                 failures = 0;
-            } catch (BackupException | AittaException | IOException e) {
+            } catch (IOException | RuntimeException e) {
                 if (stopped.getCount() == 0) {
+                    // Stopping interrupts this thread, and each library reports that with an exception of its own.
                     return;
                 }
-                if (isPermanent(e)) {
+                if (!isTransient(e)) {
                     throw (RuntimeException) e;
                 }
                 warnings.accept(name + " failed, and is retried: " + describe(e));
@@ -236,13 +237,15 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     /**
-     * Whether retrying cannot help. This includes an unknown token: the token is read at the start, so only a restart
-     * picks up a new one.
+     * Whether retrying may help. Retrying does not help against an unknown token: the token is read at the start, so
+     * only a restart picks up a new one.
      */
-    private static boolean isPermanent(Exception failure) {
-        return failure instanceof BackupException.Mismatch
-                || failure instanceof AittaException.Rejected rejected
-                        && rejected.reason() == ErrorReason.UNKNOWN_TOKEN;
+    private static boolean isTransient(Exception failure) {
+        if (failure instanceof AittaException ofCluster) {
+            return ofCluster.reason() != ErrorReason.UNKNOWN_TOKEN;
+        }
+        return failure instanceof IOException
+                || failure instanceof BackupException && !(failure instanceof BackupException.Mismatch);
     }
 
     private static String describe(Exception failure) {

@@ -66,6 +66,11 @@ final class AdminChannel extends Channel {
                 R response = calls.begin(call, timeout(options)).await();
                 listener.onMessage(response);
                 listener.onClose(Status.OK, new Metadata());
+                if (Thread.currentThread().isInterrupted()) {
+                    // The interrupt has arrived together with the response. The stub would discard the response, and
+                    // throw a StatusRuntimeException.
+                    throw new AittaException.OutcomeUnknown("interrupted while waiting for the response");
+                }
             }
 
             @Override

@@ -55,6 +55,8 @@ public abstract class BackupFixture extends SingleNodeFixture {
         volatile Fault fault = NO_FAULT;
         /** Called before a request is sent to the node. */
         volatile Consumer<ReadPartitionRequest> beforeRead = request -> {};
+
+        volatile Runnable beforeTopology = () -> {};
         /** The version that the cluster seems to have; 0 for the real one. */
         volatile int clusterVersion;
         /** Whether all data is sent instead of changes, as by a node that no longer keeps these. */
@@ -86,6 +88,7 @@ public abstract class BackupFixture extends SingleNodeFixture {
 
         @Override
         public Topology topology() {
+            beforeTopology.run();
             var topology = node.topology();
             var tables = topology.getTablesList().stream()
                     .filter(table -> !table.getName().equals("default"))

@@ -16,6 +16,7 @@ import io.aitta.client.KeyRange;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.StoredScript;
+import io.grpc.Status;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationHandler;
@@ -516,6 +517,22 @@ class ContinuousBackupTest extends BackupFixture {
             running.get();
         }
         assertThat(restored("t", null)).isEqualTo(content("t"));
+    }
+
+    @Test
+    void anExceptionThatTheStopHasCausedIsNoFailure() throws Exception {
+        restart(source);
+        var running = new FutureTask<Void>(() -> {
+            backup.run();
+            return null;
+        });
+        new Thread(running).start();
+        Await.until("the first full backup", () -> !backups.isEmpty() || running.isDone());
+        source.beforeTopology = () -> {
+            backup.stop();
+            throw Status.CANCELLED.withDescription("Thread interrupted").asRuntimeException();
+        };
+        assertThat(running).succeedsWithin(Duration.ofSeconds(30));
     }
 
     @Test

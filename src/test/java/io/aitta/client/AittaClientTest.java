@@ -2,6 +2,7 @@ package io.aitta.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.ByteString;
@@ -29,6 +30,14 @@ import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.Session;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.SetResponse;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
+import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -92,6 +101,34 @@ class AittaClientTest extends SingleNodeFixture {
         var unlimited = table.withDeadline(ChronoUnit.FOREVER.getDuration());
         unlimited.set(utf8("a"), utf8("1")).await();
         assertThat(unlimited.get(utf8("a")).await().orElseThrow().utf8()).isEqualTo("1");
+    }
+
+    @Test
+    void anInterruptThatArrivesWithTheResponseOfAnAdminCallCausesAnAittaException() {
+        var interrupting = new ClientInterceptor() {
+            @Override
+            public <Q, R> ClientCall<Q, R> interceptCall(
+                    MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
+                return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
+                    @Override
+                    public void start(Listener<R> listener, Metadata headers) {
+                        super.start(
+                                new SimpleForwardingClientCallListener<>(listener) {
+                                    @Override
+                                    public void onMessage(R response) {
+                                        Thread.currentThread().interrupt();
+                                        super.onMessage(response);
+                                    }
+                                },
+                                headers);
+                    }
+                };
+            }
+        };
+        var admin = client.admin().withInterceptors(interrupting);
+        var thrown = catchThrowable(() -> admin.listTables(ListTablesRequest.getDefaultInstance()));
+        assertThat(Thread.interrupted()).as("the thread is still interrupted").isTrue();
+        assertThat(thrown).isInstanceOf(AittaException.OutcomeUnknown.class);
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.api.Eventually;
 import io.aitta.api.FakeTopology;
 import io.aitta.history.Linearizability.Result;
 import io.aitta.history.RedisWorkload;
@@ -9,6 +10,8 @@ import io.aitta.security.PortSecurity;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,12 +27,40 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
         }
     }
 
+    /** Redis 7.0 does not satisfy the model: its blocked clients pop the key that a transaction has filled first. */
     @Test
     @Tag("slow")
     void theModelAcceptsARealRedisWithoutNeedlessAborts(@TempDir Path directory) throws IOException {
-        try (var redis = new RealRedis(directory);
+        try (var redis = RealRedis.Current.REDIS_8.start(directory);
                 var workload = new RedisWorkload(number -> new RespClient(redis.address()))) {
             runAndCheck(workload, 0);
+        }
+    }
+
+    @Test
+    void aBlockedClientPopsItsFirstKeyEvenIfThatWasFilledLast() {
+        assertThatTheFirstKeyIsPopped(this::connect);
+    }
+
+    @Test
+    @Tag("slow")
+    void aBlockedClientOfARealRedisPopsItsFirstKeyEvenIfThatWasFilledLast(@TempDir Path directory) throws IOException {
+        try (var redis = RealRedis.Current.REDIS_8.start(directory)) {
+            assertThatTheFirstKeyIsPopped(() -> new RespClient(redis.address()));
+        }
+    }
+
+    private static void assertThatTheFirstKeyIsPopped(Supplier<RespClient> connect) {
+        try (var observer = connect.get();
+                var workload = new RedisWorkload(number -> connect.get())) {
+            var popped = CompletableFuture.supplyAsync(
+                    () -> workload.call(0, List.of("BLPOP", "{t}list1", "{t}list2", "0")));
+            Eventually.holds(() ->
+                    assertThat(observer.call("INFO", "clients")).asString().contains("blocked_clients:1"));
+            workload.execute(1, List.of(List.of("RPUSH", "{t}list2", "2"), List.of("RPUSH", "{t}list1", "1")));
+
+            assertThat(popped.join()).isEqualTo(List.of("{t}list1", "1"));
+            assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
         }
     }
 

@@ -121,6 +121,15 @@ class ContinuousBackupTest extends BackupFixture {
         backup.backUpIfDue();
     }
 
+    private FutureTask<Void> runInBackground() {
+        var running = new FutureTask<Void>(() -> {
+            backup.run();
+            return null;
+        });
+        new Thread(running).start();
+        return running;
+    }
+
     private BackupStorage faultyStorage() {
         var storage = new DirectoryStorage(root);
         InvocationHandler handler = (proxy, method, arguments) -> {
@@ -496,11 +505,7 @@ class ContinuousBackupTest extends BackupFixture {
     @Test
     void aRunningBackupOutlastsAnOutageAndExcludesASecondOne() throws Exception {
         restart(source);
-        var running = new FutureTask<Void>(() -> {
-            backup.run();
-            return null;
-        });
-        new Thread(running).start();
+        var running = runInBackground();
         try {
             Await.until("the first full backup", () -> !backups.isEmpty() || running.isDone());
             shell.runLine("backup create " + root + " --follow").fails(3, "wait for its end\n");
@@ -522,11 +527,7 @@ class ContinuousBackupTest extends BackupFixture {
     @Test
     void anExceptionThatTheStopHasCausedIsNoFailure() throws Exception {
         restart(source);
-        var running = new FutureTask<Void>(() -> {
-            backup.run();
-            return null;
-        });
-        new Thread(running).start();
+        var running = runInBackground();
         Await.until("the first full backup", () -> !backups.isEmpty() || running.isDone());
         source.beforeTopology = () -> {
             backup.stop();

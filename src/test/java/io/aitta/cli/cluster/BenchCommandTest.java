@@ -25,13 +25,19 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(60)
 @Tag("slow")
 class BenchCommandTest extends SingleNodeFixture {
-    private static final String BRIEF = " --keys 50 --clients 4 --duration 200ms --warm-up 0s";
+    private static final String BRIEF = " --keys 50 --clients 4 --duration 200ms --warm-up 0";
 
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());
 
     private final Shell shell = new Shell(endpoints());
     private final Shell proxied = new Shell(proxy.endpoints());
+
+    @Test
+    void aWarmUpOfZeroMayHaveAUnit() {
+        var result = shell.runLine("bench --keys 50 --clients 4 --duration 200ms --warm-up 0s");
+        assertThat(result.status()).as(result.err()).isZero();
+    }
 
     @Test
     void aRunReportsThroughputAndLatencies() {

@@ -2,6 +2,7 @@ package io.aitta.raft;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.SizeLimits;
 import java.util.ArrayList;

@@ -1,5 +1,6 @@
 package io.aitta.raft;
 
+import io.aitta.common.Invariant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

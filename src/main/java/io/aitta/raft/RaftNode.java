@@ -2,6 +2,7 @@ package io.aitta.raft;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import java.util.HashMap;
 import java.util.HashSet;

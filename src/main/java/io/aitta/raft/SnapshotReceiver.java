@@ -1,5 +1,6 @@
 package io.aitta.raft;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import java.util.Optional;
 

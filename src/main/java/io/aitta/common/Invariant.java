@@ -1,0 +1,60 @@
+package io.aitta.common;
+
+import java.util.Locale;
+
+/**
+ * Checks that fail only if Aitta itself has a bug, never because of a request or a fault. The checks stay on in
+ * production, because continuing could lose data.
+ *
+ * <p>On the path of each request, use the overloads without varargs: those allocate nothing while the invariant holds.
+ */
+public final class Invariant {
+    private Invariant() {}
+
+    /**
+     * An invariant does not hold, so the state of the object that checked it cannot be trusted. Code that turns other
+     * exceptions into the error of a single request must let this exception pass.
+     */
+    public static final class Broken extends IllegalStateException {
+        private static final long serialVersionUID = 1;
+
+        private Broken(String message) {
+            super("invariant broken: " + message);
+        }
+    }
+
+    /**
+     * @param what describes the violation
+     * @throws Broken unless {@code holds}
+     */
+    public static void check(boolean holds, String what) {
+        if (!holds) {
+            throw new Broken(what);
+        }
+    }
+
+    /**
+     * @param what describes the violation, as a format string for the two numbers
+     * @throws Broken unless {@code holds}
+     */
+    public static void check(boolean holds, String what, long first, long second) {
+        if (!holds) {
+            throw broken(what, first, second);
+        }
+    }
+
+    /**
+     * @param what describes the violation, as a format string for the values
+     * @throws Broken unless {@code holds}
+     */
+    public static void check(boolean holds, String what, Object... values) {
+        if (!holds) {
+            throw broken(what, values);
+        }
+    }
+
+    /** The exception for a branch that must not be reached. {@code what} is a format string for the values. */
+    public static Broken broken(String what, Object... values) {
+        return new Broken(String.format(Locale.ROOT, what, values));
+    }
+}

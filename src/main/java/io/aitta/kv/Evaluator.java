@@ -471,7 +471,7 @@ public final class Evaluator {
 
     /**
      * @param version supplies the cluster version that this node knows. It affects only the removal of expired keys
-     *     (see {@link Follower#LEGACY_KEY}), because requests carry their own cluster version
+     *     (see {@link LiveImportState#LEGACY_KEY}), because requests carry their own cluster version
      */
     public Evaluator atClusterVersion(IntSupplier version) {
         clusterVersion = version;

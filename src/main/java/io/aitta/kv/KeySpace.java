@@ -91,7 +91,7 @@ public final class KeySpace {
     private boolean hasYielded;
 
     /**
-     * The partition's {@link Follower} state before the first of the {@link #changes}; empty if it did not follow
+     * The partition's {@link LiveImportState} state before the first of the {@link #changes}; empty if it did not follow
      * Redis.
      */
     private Optional<Following> followingAtStart = Optional.empty();
@@ -508,13 +508,13 @@ public final class KeySpace {
 
     /**
      * At most {@code limit} entries of the expiry index that are due, the earliest first; fewer if keys are long.
-     * Returns no entries while the partition follows Redis: see {@link Follower}.
+     * Returns no entries while the partition follows Redis: see {@link LiveImportState}.
      */
     List<ExpiryEntry> dueEntries(int limit) {
         if (following().isPresent()
                 || obeysLegacyKey
                         && slots.equals(SlotRange.ALL)
-                        && get(Follower.LEGACY_KEY).isPresent()) {
+                        && get(LiveImportState.LEGACY_KEY).isPresent()) {
             return List.of();
         }
         return new DueEntries(rows(), slots, timestampMillis).take(limit);
@@ -664,29 +664,29 @@ public final class KeySpace {
         return hasWritten;
     }
 
-    // ---- following a Redis server: see Follower -------------------------------------------------------------------
+    // ---- following a Redis server: see LiveImportState ------------------------------------------------------------
 
     /**
-     * The partition's {@link Follower} state, including the changes so far; empty unless the partition follows a Redis
+     * The partition's {@link LiveImportState} state, including the changes so far; empty unless the partition follows a Redis
      * server. Always empty in a read-only view.
      */
     public Optional<Following> following() {
         var following = followingAtStart;
         for (var change : changes) {
-            following = Follower.after(following, change);
+            following = LiveImportState.after(following, change);
         }
         return following;
     }
 
     /**
-     * @param next the new {@link Follower} state; a state with an empty {@code run} (the id of the import) stops the
+     * @param next the new {@link LiveImportState} state; a state with an empty {@code run} (the id of the import) stops the
      *     following
      */
     public void setFollowing(Following next) {
         add(Change.newBuilder().setFollowing(next));
     }
 
-    /** Whether {@link Follower#LEGACY_KEY} still suspends the removal of expired keys. */
+    /** Whether {@link LiveImportState#LEGACY_KEY} still suspends the removal of expired keys. */
     public boolean obeysLegacyKey() {
         return obeysLegacyKey;
     }

@@ -25,8 +25,8 @@ import io.aitta.transfer.Pump;
 import io.aitta.transfer.Pump.Failure;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.RowWriter;
+import io.aitta.transfer.redis.LiveImport;
 import io.aitta.transfer.redis.RedisAddress;
-import io.aitta.transfer.redis.RedisFollower;
 import io.aitta.transfer.redis.RedisRows;
 import io.aitta.transfer.redis.TransferFailure;
 import java.io.BufferedInputStream;
@@ -211,7 +211,7 @@ final class ImportCommand extends CliCommand {
 
     private record Detached(List<String> tables) {}
 
-    private final class FromRedis implements RedisFollower.Target {
+    private final class FromRedis implements LiveImport.Target {
         private final RedisAddress address;
         private final Path file;
         private long bytes;
@@ -281,14 +281,14 @@ final class ImportCommand extends CliCommand {
                         "--if-absent cannot be combined with --follow, which needs empty tables");
             }
             progress.enable();
-            var work = new RedisFollower(address, this, file, "skip".equals(onError));
+            var work = new LiveImport(address, this, file, "skip".equals(onError));
             try (var interrupts = InterruptHandler.onCtrlC(work::stop)) {
                 return finish ? work.finish() : work.run(transfer.resume());
             }
         }
 
         private int detach() throws IOException {
-            var tables = new RedisFollower(address, this, file, false).detach();
+            var tables = new LiveImport(address, this, file, false).detach();
             return printResult("detached " + String.join(", ", tables), () -> Json.of(new Detached(tables)));
         }
 

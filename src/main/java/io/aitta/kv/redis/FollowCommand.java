@@ -1,7 +1,7 @@
 package io.aitta.kv.redis;
 
 import io.aitta.common.Feature;
-import io.aitta.kv.Follower;
+import io.aitta.kv.LiveImportState;
 import io.aitta.kv.WrongPartition;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.rows.RowLayout;
@@ -10,7 +10,7 @@ import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 
 /**
- * FOLLOW, Aitta's own command, which reads and changes whether a partition is a {@link Follower} of Redis.
+ * FOLLOW, Aitta's own command, which reads and changes a partition's {@link LiveImportState}.
  *
  * <pre>
  *   START run position   1 if the partition now follows, with this position for source 0; 0 if it followed already

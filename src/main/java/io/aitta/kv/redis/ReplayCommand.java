@@ -1,13 +1,13 @@
 package io.aitta.kv.redis;
 
-import static io.aitta.kv.Follower.LEGACY_KEY;
+import static io.aitta.kv.LiveImportState.LEGACY_KEY;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.Follower;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.LiveImportState;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.types.Strings;
 import io.aitta.proto.record.v1.Following;
@@ -83,7 +83,7 @@ public final class ReplayCommand {
             boolean isLegacy = keys.obeysLegacyKey() && !Feature.FOLLOWING_STATE.isEnabledAt(table.getClusterVersion());
             var following = (isLegacy ? legacyPosition(keys) : keys.following())
                     .filter(stored -> stored.getRun().equals(call.text(1)))
-                    .filter(stored -> Follower.positionOf(stored, source) >= after);
+                    .filter(stored -> LiveImportState.positionOf(stored, source) >= after);
             following.ifPresent(stored -> replay(stored, source, changes, table, keys, isLegacy));
             return Replies.integer(following.isPresent() ? 1 : NOT_FOLLOWING);
         };
@@ -92,8 +92,8 @@ public final class ReplayCommand {
     private static int source(Invocation call) {
         RedisException.requireEnabled(Feature.FOLLOWING_STATE, call.table().getClusterVersion(), "FROM");
         long source = call.integer(3);
-        if (source < 0 || source >= Follower.MAX_SOURCES) {
-            throw new RedisException("ERR the source is a number from 0 to " + (Follower.MAX_SOURCES - 1));
+        if (source < 0 || source >= LiveImportState.MAX_SOURCES) {
+            throw new RedisException("ERR the source is a number from 0 to " + (LiveImportState.MAX_SOURCES - 1));
         }
         return (int) source;
     }
@@ -136,7 +136,7 @@ public final class ReplayCommand {
 
     private static void replay(
             Following stored, int source, List<Change> changes, TableSettings table, KeySpace keys, boolean isLegacy) {
-        long reached = Follower.positionOf(stored, source);
+        long reached = LiveImportState.positionOf(stored, source);
         long last = changes.get(changes.size() - 1).position;
         if (last <= reached) {
             return;
@@ -147,7 +147,7 @@ public final class ReplayCommand {
         if (isLegacy) {
             keys.put(LEGACY_KEY, ByteString.copyFromUtf8(stored.getRun() + " " + last), 0, KeySpace.SILENT);
         } else {
-            keys.setFollowing(Follower.withPosition(stored, source, last));
+            keys.setFollowing(LiveImportState.withPosition(stored, source, last));
         }
     }
 

@@ -2,7 +2,7 @@ package io.aitta.kv.rows;
 
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.Follower;
+import io.aitta.kv.LiveImportState;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import io.aitta.proto.record.v1.Change;
@@ -29,7 +29,7 @@ public final class ApplyStates {
     public static ApplyStateRecord.Builder advance(ApplyStateRecord.Builder state, Effects effects) {
         var following = followingOf(state);
         for (Change change : effects.getChangesList()) {
-            following = Follower.after(following, change);
+            following = LiveImportState.after(following, change);
             if (change.getFieldCount() > 0 || RowLayout.deletesAllKeys(change)) {
                 state.setMayHoldCollections(change.getFieldCount() > 0);
             }

@@ -6,7 +6,7 @@ import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.Follower;
+import io.aitta.kv.LiveImportState;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,7 +16,7 @@ import redis.clients.jedis.exceptions.JedisException;
 
 /**
  * One replication stream of an import: that of a single Redis server, or that of one shard of a Redis Cluster, from
- * whichever node is currently the shard's primary. {@link RedisFollower} advances the positions. Not thread-safe.
+ * whichever node is currently the shard's primary. {@link LiveImport} advances the positions. Not thread-safe.
  */
 final class FollowedPrimary implements AutoCloseable {
     /** How long no client must have written to Redis before {@code --finish} ends the import. */
@@ -37,7 +37,7 @@ final class FollowedPrimary implements AutoCloseable {
      */
     record Progress(@Nullable String slots, String replicationId, Position applied) {
         static Progress start(@Nullable String slots) {
-            return new Progress(slots, ReplicationLink.NO_HISTORY, new Position(Follower.START, 0, 0));
+            return new Progress(slots, ReplicationLink.NO_HISTORY, new Position(LiveImportState.START, 0, 0));
         }
     }
 

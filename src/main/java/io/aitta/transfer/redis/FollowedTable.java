@@ -9,7 +9,7 @@ import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.Follower;
+import io.aitta.kv.LiveImportState;
 import io.aitta.kv.redis.ReplayCommand;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.record.v1.Following;
@@ -51,7 +51,7 @@ final class FollowedTable {
     /** @param confirmed by source, a position that the partition is known to have reached */
     record Partition(SlotRange slots, Map<Integer, Long> confirmed) {
         long confirmedFor(int source) {
-            return confirmed.getOrDefault(source, Follower.START);
+            return confirmed.getOrDefault(source, LiveImportState.START);
         }
     }
 
@@ -177,7 +177,7 @@ final class FollowedTable {
             table.flush().await();
         }
         forEachPartition(SlotRange.ALL, slot -> {
-            follow(slot, "START", run, Follower.START);
+            follow(slot, "START", run, LiveImportState.START);
             if (status(slot).filter(state -> state.getRun().equals(run)).isEmpty()) {
                 throw lost();
             }
@@ -295,6 +295,6 @@ final class FollowedTable {
     private TransferFailure lost() {
         return new TransferFailure("table '" + name()
                 + "' no longer follows this import, because of --finish, --detach, FOLLOW STOP, a flush, a restore,"
-                + " another import, or the upgrade from release 0.1.0" + RedisFollower.START_AGAIN);
+                + " another import, or the upgrade from release 0.1.0" + LiveImport.START_AGAIN);
     }
 }

@@ -2,7 +2,7 @@
  * Moves data between Aitta and Redis. Start with {@link io.aitta.transfer.redis.RedisRows} for a single copy from
  * Redis.
  *
- * <p>{@link io.aitta.transfer.redis.RedisFollower} acts as a replica of Redis ({@code import --follow}). It does not
+ * <p>{@link io.aitta.transfer.redis.LiveImport} acts as a replica of Redis ({@code import --follow}). It does not
  * use a {@code Pump}: its writes are not idempotent, so each partition stores its own position, in the same operation
  * as the changes. In the other direction, {@link io.aitta.transfer.redis.RedisExporter} uses a {@code Pump} for the
  * first copy and then follows the binlogs, and Redis stores the position.

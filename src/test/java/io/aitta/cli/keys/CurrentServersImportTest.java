@@ -11,8 +11,8 @@ import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaTable;
+import io.aitta.transfer.redis.LiveImport;
 import io.aitta.transfer.redis.RedisAddress;
-import io.aitta.transfer.redis.RedisFollower;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -174,12 +174,12 @@ class CurrentServersImportTest extends SingleNodeFixture {
     private void loadSnapshot() throws IOException {
         var target = new StoppingTarget();
         target.follower =
-                new RedisFollower(RedisAddress.parse(url(), null, null), target, directory.resolve("progress"), false);
+                new LiveImport(RedisAddress.parse(url(), null, null), target, directory.resolve("progress"), false);
         assertThat(target.follower.run(false).failed()).isZero();
     }
 
-    private static final class StoppingTarget implements RedisFollower.Target {
-        RedisFollower follower;
+    private static final class StoppingTarget implements LiveImport.Target {
+        LiveImport follower;
 
         @Override
         public String tableOf(int database) {

@@ -14,7 +14,7 @@ import java.util.Optional;
  * <p>The position is part of the partition's apply state. So it is replicated and changes atomically with the keys, but no
  * command on keys, watch, export or backup sees it.
  */
-public final class Follower {
+public final class LiveImportState {
     /**
      * The key in which release 0.1.0 stores the id of the import and its position. A node of 0.1.0 may be primary until
      * the cluster version is 2, so until then all nodes suspend the removal of expired keys while this key exists.
@@ -31,7 +31,7 @@ public final class Follower {
      */
     public static final int MAX_SOURCES = 1_000;
 
-    private Follower() {}
+    private LiveImportState() {}
 
     /**
      * The position that has been reached in one source; {@link #START} if none is recorded.

@@ -9,7 +9,7 @@ import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.common.KeyHash;
-import io.aitta.kv.Follower;
+import io.aitta.kv.LiveImportState;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.rdb.RdbFile;
 import io.aitta.kv.redis.DataCommands;
@@ -55,7 +55,7 @@ import redis.clients.jedis.exceptions.JedisException;
  * file may be behind the tables, which skip the changes that they have applied already. Only {@link #stop} may be
  * called from other threads.
  */
-public final class RedisFollower {
+public final class LiveImport {
     /** The approximate number of bytes that one round reads from each primary. */
     private static final int ROUND_BYTES = 256 << 10;
 
@@ -126,7 +126,7 @@ public final class RedisFollower {
      * @param skipsFailures whether to report and skip the keys and changes that the tables cannot apply, instead of
      *     stopping at the first
      */
-    public RedisFollower(RedisAddress address, Target target, Path progressFile, boolean skipsFailures) {
+    public LiveImport(RedisAddress address, Target target, Path progressFile, boolean skipsFailures) {
         this.address = address;
         this.target = target;
         this.skipsFailures = skipsFailures;
@@ -271,9 +271,9 @@ public final class RedisFollower {
         try (var seed = new RedisSource(address)) {
             shards = seed.isClusterNode() ? RedisCluster.shardsOf(seed) : Collections.singletonList(null);
         }
-        if (shards.isEmpty() || shards.size() > Follower.MAX_SOURCES) {
+        if (shards.isEmpty() || shards.size() > LiveImportState.MAX_SOURCES) {
             throw new TransferFailure("the Redis Cluster has " + shards.size()
-                    + " primaries with slots; an import needs" + " 1 to " + Follower.MAX_SOURCES);
+                    + " primaries with slots; an import needs" + " 1 to " + LiveImportState.MAX_SOURCES);
         }
         addPrimaries(shards.stream().map(FollowedPrimary.Progress::start).toList());
         long totalKeys = 0;
@@ -515,7 +515,7 @@ public final class RedisFollower {
         long firstNewOffset = primary.lag().connection().replication("second_repl_offset");
         for (var table : tables.values()) {
             if (table.following().stream()
-                    .anyMatch(state -> Follower.positionOf(state, primary.source) >= firstNewOffset)) {
+                    .anyMatch(state -> LiveImportState.positionOf(state, primary.source) >= firstNewOffset)) {
                 throw new TransferFailure("table '" + table.name() + "' has changes that " + primary.address()
                         + " has lost in a failover or restart" + START_AGAIN);
             }

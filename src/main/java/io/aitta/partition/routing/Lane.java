@@ -237,8 +237,7 @@ final class Lane {
         var last = batches.get(batches.size() - 1);
         return last.mayBeFollowed
                 && last.isInFlight
-                && pipelining.allowsAnother(batches.size(), table.node.clock.nanos())
-                && table.node.allowsConditionalBatches.getAsBoolean();
+                && pipelining.allowsAnother(batches.size(), table.node.clock.nanos());
     }
 
     private void attempt(Batch batch) {

@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -71,27 +70,17 @@ final class Lanes {
     /** Schedules a call of {@link #sweep}, unless one is scheduled already. */
     final Runnable sweepSoon;
 
-    /** Whether the cluster version allows conditional batches (see {@link Lane}). Once true, it stays true. */
-    final BooleanSupplier allowsConditionalBatches;
-
     /** The lanes of each table, keyed by the id of the table's partition 0. */
     private final Map<PartitionId, TableLanes> tables = new ConcurrentHashMap<>();
 
     private final AtomicLong ids = new AtomicLong();
 
-    Lanes(
-            NodeId self,
-            NodeClock clock,
-            Placements placements,
-            Sender sender,
-            Runnable sweepSoon,
-            BooleanSupplier allowsConditionalBatches) {
+    Lanes(NodeId self, NodeClock clock, Placements placements, Sender sender, Runnable sweepSoon) {
         this.self = self;
         this.clock = clock;
         this.placements = placements;
         this.sender = sender;
         this.sweepSoon = sweepSoon;
-        this.allowsConditionalBatches = allowsConditionalBatches;
     }
 
     /** See {@link io.aitta.partition.replica.requests.PartitionAccess#write}. */

@@ -3,7 +3,6 @@ package io.aitta.partition.routing;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Exceptions;
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
@@ -122,13 +121,7 @@ public final class PartitionRouter implements PartitionAccess {
         this.placements = placements;
         this.refs = refs;
         this.bulkReads = bulkReads;
-        this.lanes = new Lanes(
-                self,
-                replicas.clock(),
-                placements,
-                this::sendWrite,
-                this::sweepSoon,
-                () -> replicas.isEnabled(Feature.CONDITIONAL_BATCHES));
+        this.lanes = new Lanes(self, replicas.clock(), placements, this::sendWrite, this::sweepSoon);
         replicas.onLost(this::nodeLost);
     }
 
@@ -218,7 +211,7 @@ public final class PartitionRouter implements PartitionAccess {
                         responses,
                         0,
                         attempt.operations(),
-                        replicas.isEnabled(Feature.DEFERRED_WRITES) ? attempt.tags() : List.of())));
+                        attempt.tags())));
     }
 
     @Override

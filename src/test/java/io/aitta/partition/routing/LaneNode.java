@@ -53,7 +53,7 @@ final class LaneNode implements Placements {
         this.world = world;
         this.name = name;
         var clock = new NodeClock(world::nowMillis, world.time::nanos);
-        this.lanes = new Lanes(new NodeId(name), clock, this, this::send, this::sweepSoon, () -> true);
+        this.lanes = new Lanes(new NodeId(name), clock, this, this::send, this::sweepSoon);
         learn();
         world.within(50, this::sweep);
     }

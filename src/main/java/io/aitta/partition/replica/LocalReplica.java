@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.Feature;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -271,10 +270,7 @@ public final class LocalReplica {
 
     /** Sends another replica's message to Raft. It is dropped if the binlog is not open. */
     void receive(NodeId from, PeerMessage message) {
-        // A primary of release 0.1.0 counts the responses, so it needs one for each message.
-        if (message instanceof PeerMessage.Append append
-                && !append.entries().isEmpty()
-                && node.isEnabled(Feature.CONDITIONAL_BATCHES)) {
+        if (message instanceof PeerMessage.Append append && !append.entries().isEmpty()) {
             appends.add(from, append).ifPresent(group -> log.tell(new ReplicaLog.ReceiveEntries(group)));
         } else {
             decide(new Input.Receive(from, message));

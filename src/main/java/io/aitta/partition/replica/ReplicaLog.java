@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
@@ -386,7 +385,6 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         history = BinlogHistory.of(
                 state.history(), replicaContext.binlogs(), persistenceId().id(), corruption);
         local.history = state.history();
-        allowLargeChunksIfEnabled(state);
         if (local.appliedIndex() == 0) {
             var placements = replicaContext.placements();
             local.store().bootstrap(placements.initialSlotsOf(id), placements.hasOrderedIndex(id));
@@ -741,7 +739,6 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     /** Takes a checkpoint, and trims the Raft log and the history as {@link BinlogRetention} has planned. */
     private Effect<BinlogEvent, BinlogState> checkpoint(Input.StoreFlushed flushed, BinlogState state) {
         var durable = state.durable();
-        allowLargeChunksIfEnabled(state);
         publishLaggingPeers(state);
         var ready = raft.decide(flushed, local.nowNanos());
         // The history must keep all entries of the Raft log. If Raft has taken no checkpoint, for example because the
@@ -764,12 +761,6 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
                 .removeIf(peer -> !checkpoint.isAfter(peer.getValue())
                         && replicaContext.health().isConnected(peer.getKey()));
         local.laggingPeers = Map.copyOf(needed);
-    }
-
-    private void allowLargeChunksIfEnabled(BinlogState state) {
-        if (Feature.LONG_BINLOGS.isEnabledAt(local.clusterVersion())) {
-            state.history().allowLargeChunks();
-        }
     }
 
     @Override

@@ -51,7 +51,6 @@ public final class History {
     /** The chunks that came with a snapshot which is not installed yet. */
     private final TreeMap<Long, HistoryChunk> fetched = new TreeMap<>();
 
-    private boolean mayHaveLargeChunks;
     /** The size in bytes up to which the last chunk may grow before a new chunk begins. */
     private long maxChunkBytes = CHUNK_BYTES;
     /**
@@ -61,22 +60,14 @@ public final class History {
     private long removedMillis = Long.MIN_VALUE;
 
     /**
-     * Lets new chunks grow with the history. This is off by default, because release 0.1.0 would read a large chunk
-     * into its heap as a whole. The size of chunks is not part of the events, so a replay may divide the same entries
-     * differently.
+     * Lets new chunks grow with the history. The size of chunks is not part of the events, so a replay may divide the
+     * same entries differently.
      */
-    public synchronized void allowLargeChunks() {
-        mayHaveLargeChunks = true;
-        sizeNextChunk();
-    }
-
     private void sizeNextChunk() {
-        if (mayHaveLargeChunks) {
-            long bytes = Stream.concat(chunks.values().stream(), fetched.values().stream())
-                    .mapToLong(HistoryChunk::getBytes)
-                    .sum();
-            maxChunkBytes = Math.max(CHUNK_BYTES, bytes / CHUNKS_PER_HISTORY);
-        }
+        long bytes = Stream.concat(chunks.values().stream(), fetched.values().stream())
+                .mapToLong(HistoryChunk::getBytes)
+                .sum();
+        maxChunkBytes = Math.max(CHUNK_BYTES, bytes / CHUNKS_PER_HISTORY);
     }
 
     /** The index after which all entries are retained; {@link Long#MAX_VALUE} if there are none. */
@@ -199,6 +190,7 @@ public final class History {
                             <= trimmed.to().value()) {
                 removedMillis = chunks.pollFirstEntry().getValue().getSeenMillis();
             }
+            sizeNextChunk();
         }
     }
 
@@ -311,34 +303,13 @@ public final class History {
 
     synchronized void save(DurableState.Builder checkpoint) {
         checkpoint.addAllHistory(chunks.values()).addAllFetchedHistory(fetched.values());
-        if (!mayHaveLargeChunks && checkpoint.getRunsCount() > 0) {
-            saveRowsForRollback(checkpoint);
-        }
-    }
-
-    /**
-     * Adds the index from entries to rows by which release 0.1.0 finds the entries of its Raft log after a rollback.
-     * That index may be sparse, but must name the exact row of the last entry.
-     */
-    private void saveRowsForRollback(DurableState.Builder checkpoint) {
-        for (var chunk : chunks.values()) {
-            if (chunk.getLastIndex() > checkpoint.getBaseIndex()) {
-                checkpoint.addRowsBuilder().setFirstIndex(chunk.getFirstIndex()).setSequenceNumber(chunk.getFirstRow());
-            }
-        }
-        var last = chunks.lastEntry();
-        if (last != null && last.getValue().getLastRow() > last.getValue().getFirstRow()) {
-            checkpoint
-                    .addRowsBuilder()
-                    .setFirstIndex(last.getValue().getLastIndex())
-                    .setSequenceNumber(last.getValue().getLastRow());
-        }
     }
 
     static History restored(DurableState checkpoint) {
         var history = new History();
         checkpoint.getHistoryList().forEach(chunk -> history.chunks.put(chunk.getFirstIndex(), chunk));
         checkpoint.getFetchedHistoryList().forEach(chunk -> history.fetched.put(chunk.getFirstIndex(), chunk));
+        history.sizeNextChunk();
         return history;
     }
 }

@@ -60,12 +60,6 @@ class DistantVotersTest {
         assertThat(latenciesThrough("n2")).allMatch(millis -> millis <= 2 * ROUND_TRIP_MILLIS + OVERHEAD_MILLIS);
     }
 
-    /** A primary of release 0.1.0 would evaluate a conditional batch whatever became of the previous one. */
-    @Test
-    void aLaneHasOneBatchInFlightUntilTheUpgradeIsFinalized() {
-        assertThat(latenciesThrough("n3")).anyMatch(millis -> millis > 3 * ROUND_TRIP_MILLIS);
-    }
-
     /** The entries arrive faster than a secondary could write them one by one. */
     @Test
     void entriesDoNotPileUpAtSecondariesWithSlowDisks() {

@@ -7,6 +7,7 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.FakeHealth;
@@ -221,9 +222,7 @@ final class ShellNode {
                     "data-inbox");
             var snapshotLimits = new SnapshotLimits(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
             Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, 100_000);
-            // As before an upgrade is finalized, n3 sends snapshots with one request in flight, and its writes are
-            // never deferred.
-            replicas.setClusterVersion(id.value().equals("n3") ? 1 : 2);
+            replicas.setClusterVersion(Release.CURRENT.maxVersion());
             var transport = new RaftTransport(id, replicas, world::ids, this::transport);
             inbox = spawn(
                     Behaviors.receiveMessage(batch -> {

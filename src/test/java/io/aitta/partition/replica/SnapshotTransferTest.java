@@ -63,8 +63,6 @@ class SnapshotTransferTest {
         PARTITIONS.forEach(partition -> assignments.found(partition, Statuses.N1));
         n1 = new LiveNode("n1", dir.resolve("n1"), assignments, null, limits);
         n2 = new LiveNode("n2", dir.resolve("n2"), assignments, n1, limits);
-        n1.replicas.setClusterVersion(2);
-        n2.replicas.setClusterVersion(2);
         n1.await("n2", () -> n1.health.isReachable(Statuses.N2));
         n2.await("n1", () -> n2.health.isReachable(Statuses.N1));
         PARTITIONS.forEach(this::fill);

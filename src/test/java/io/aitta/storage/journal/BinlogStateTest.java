@@ -1,12 +1,8 @@
 package io.aitta.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.tuple;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.NodeId;
-import io.aitta.proto.record.v1.DurableState;
-import io.aitta.proto.record.v1.RowAt;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
@@ -24,7 +20,6 @@ class BinlogStateTest {
 
     @Test
     void theCheckpointOfAHundredGigabytesTakesAFewKilobytes() {
-        state.history().allowLargeChunks();
         for (int i = 0; i < 1_000; i++) {
             append(1_000);
             checkpoint(0);
@@ -38,7 +33,6 @@ class BinlogStateTest {
     @Test
     void theHistoryThatComesWithASnapshotHasLargeChunksToo() {
         int entries = 50_000;
-        state.history().allowLargeChunks();
         for (int i = 1; i <= entries; i++) {
             state.evolve(new BinlogEvent.HistoryFetched(List.of(new Entry(new LogIndex(i), TERM, BATCH))));
         }
@@ -46,17 +40,6 @@ class BinlogStateTest {
         state.evolve(
                 new BinlogEvent.SnapshotInstalled(new LogIndex(entries), TERM, Membership.ofVoters(new NodeId("n1"))));
         assertThat(state.history().keptAfter()).isZero();
-    }
-
-    @Test
-    void untilTheUpgradeIsFinalizedACheckpointHasTheRowsThatTheFirstReleaseReads()
-            throws InvalidProtocolBufferException {
-        append(4);
-        checkpoint(2);
-        append(2);
-        assertThat(DurableState.parseFrom(BinlogCodec.encode(state)).getRowsList())
-                .extracting(RowAt::getFirstIndex, RowAt::getSequenceNumber)
-                .containsExactly(tuple(3L, 3L), tuple(5L, 6L), tuple(6L, 7L));
     }
 
     /** A replay may divide the entries into other chunks than those for which the event was made. */

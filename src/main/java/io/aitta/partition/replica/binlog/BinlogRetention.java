@@ -1,6 +1,5 @@
 package io.aitta.partition.replica.binlog;
 
-import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
@@ -42,12 +41,6 @@ public class BinlogRetention {
      */
     private static final long META_BYTES = 16 << 20;
 
-    /**
-     * The maximum budget while the cluster can still be rolled back to release 0.1.0, which needs heap for each
-     * retained entry.
-     */
-    private static final long ROLLBACK_BYTES = 256 << 20;
-
     private static final Logger LOG = LoggerFactory.getLogger(BinlogRetention.class);
 
     /**
@@ -72,17 +65,10 @@ public class BinlogRetention {
         this.keepAge = keepAge;
     }
 
-    private long budgetBytes() {
-        // Version 0 means that the node has no topology yet, which is no reason to remove anything.
-        int version = replicas.clusterVersion();
-        boolean mayRollBack = version > 0 && !Feature.LONG_BINLOGS.isEnabledAt(version);
-        return Math.min(budgetBytes.getAsLong(), mayRollBack ? ROLLBACK_BYTES : Long.MAX_VALUE);
-    }
-
     /** Whether other data has taken so much of the disk since the last checkpoint that the binlogs must shrink at once. */
     boolean mustShrink() {
         var last = replicas.retention();
-        return budgetBytes() < Math.min(last.getBudgetBytes(), last.getRetainedBytes()) / 8 * 7;
+        return budgetBytes.getAsLong() < Math.min(last.getBudgetBytes(), last.getRetainedBytes()) / 8 * 7;
     }
 
     /**
@@ -90,7 +76,7 @@ public class BinlogRetention {
      * {@code snapshotTo} filled in, and publishes {@link LocalReplicas#retention}. May block on the store.
      */
     Map<LocalReplica, Input.StoreFlushed> plan(Map<LocalReplica, Input.StoreFlushed> flushed) {
-        long budget = budgetBytes();
+        long budget = budgetBytes.getAsLong();
         long now = replicas.clock().millis();
         var tables = new ArrayList<Binlog>();
         var inputs = new LinkedHashMap<LocalReplica, Input.StoreFlushed>();

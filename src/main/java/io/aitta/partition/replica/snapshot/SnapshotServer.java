@@ -2,7 +2,6 @@ package io.aitta.partition.replica.snapshot;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.common.Feature;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -300,9 +299,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private int maxWindow() {
-        return Feature.SNAPSHOT_WINDOW.isEnabledAt(replicas.clusterVersion())
-                ? limits.maxWindow(replicas.heap().limitBytes(HeapShare.SNAPSHOTS))
-                : 0;
+        return limits.maxWindow(replicas.heap().limitBytes(HeapShare.SNAPSHOTS));
     }
 
     private void readHistory(Transfer transfer, Pull pull, long after) {

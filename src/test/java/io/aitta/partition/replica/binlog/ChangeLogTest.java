@@ -265,7 +265,6 @@ class ChangeLogTest {
     @Test
     void anyEntryOfALargeChunkIsFoundWithAFewReads() {
         var random = new Random(1);
-        binlog.state.history().allowLargeChunks();
         long last = 0;
         while (last < 12_000) {
             var row = new Entry[1 + random.nextInt(3)];

@@ -61,13 +61,6 @@ class HistoryLimitsTest extends LiveGroup {
         checkpoint();
         assertThat(n1.replicas.retention().getNeededBytes()).isZero();
         assertThat(n1.replicas.retention().getLostReaders()).isOne();
-
-        n1.replicas.setClusterVersion(1);
-        budgetBytes = 1 << 30;
-        checkpoint();
-        assertThat(n1.replicas.retention().getBudgetBytes())
-                .as("while a rollback is possible")
-                .isEqualTo(256 * MIB);
     }
 
     @Test

@@ -146,11 +146,6 @@ class ColdReadsTest extends LiveGroup {
         assertThat(await(send(1, Commands.write("del", "k7"))).getRedis().getInteger())
                 .isOne();
         assertThat(coldReads.loads()).isEqualTo(2);
-
-        node.replicas.setClusterVersion(1);
-        assertThat(await(send(1, Commands.write("del", "k13"))).getRedis().getInteger())
-                .isOne();
-        assertThat(coldReads.loads()).isEqualTo(2);
     }
 
     @Test

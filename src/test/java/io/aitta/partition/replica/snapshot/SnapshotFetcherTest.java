@@ -64,7 +64,6 @@ class SnapshotFetcherTest {
     void open() {
         from = RocksStore.open(directory.resolve("from"), 8 << 20, 4 << 20);
         to = RocksStore.open(directory.resolve("to"), 8 << 20, 4 << 20);
-        replicasOfSender.setClusterVersion(2);
         write(60, 1);
     }
 
@@ -156,17 +155,17 @@ class SnapshotFetcherTest {
         assertThat(digestOfInstalled(fetch(to))).isEqualTo(ShellSnapshots.digestOf(from.replica(P)));
     }
 
+    /** A node of release 0.2.0 offers no window while it does not know the cluster version. */
     @Test
-    void beforeTheUpgradeIsFinalizedOnlyTheMessagesOfTheFirstReleaseAreUsed() {
-        replicasOfSender.setClusterVersion(1);
-        var newer = new AtomicInteger();
+    void aSenderThatOffersNoWindowGetsOneRequestAtATime() {
         network = (number, response) -> {
-            newer.addAndGet(response.hasSkipped() ? 1 : response.getChunk().getMaxWindow());
+            if (response.hasChunk()) {
+                response.getChunkBuilder().clearMaxWindow();
+            }
             return true;
         };
         assertThat(digestOfInstalled(fetch(to))).isEqualTo(ShellSnapshots.digestOf(from.replica(P)));
         assertThat(requests).noneMatch(SnapshotRequest::hasAfterRequest);
-        assertThat(newer).hasValue(0);
     }
 
     /** The snapshot has 140 MB. The disk has about 100 MiB free, of which 80 are the reserve. */

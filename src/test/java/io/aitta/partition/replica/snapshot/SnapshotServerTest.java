@@ -70,7 +70,6 @@ class SnapshotServerTest {
                 replicas,
                 FakeReplicas.create(
                         N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows, replicas));
-        replicas.setClusterVersion(2);
         var random = new Random(1);
         for (int i = 1; i <= 6; i++) {
             byte[] value = new byte[100_000];

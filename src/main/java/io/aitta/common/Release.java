@@ -5,17 +5,20 @@ import java.util.Optional;
 /**
  * A build of Aitta, and the cluster versions at which it can run, both ends included. See {@link Feature}.
  *
- * @param name such as "0.1.0"
+ * @param name such as "0.2.0"
  */
 public record Release(String name, int minVersion, int maxVersion) {
     /** This build. Its name is the version in pom.xml. */
-    public static final Release CURRENT = new Release("0.2.0", 1, Feature.newestVersion());
+    public static final Release CURRENT = new Release("0.3.0", 2, Feature.newestVersion());
+
+    /** The last release that supports the cluster version below the lowest one of {@link #CURRENT}. */
+    private static final String LAST_WITH_OLDER_VERSION = "0.2.0";
 
     public boolean supports(int clusterVersion) {
         return minVersion <= clusterVersion && clusterVersion <= maxVersion;
     }
 
-    /** Such as "1", or "1 to 2". */
+    /** Such as "2", or "2 to 3". */
     public String versions() {
         return minVersion == maxVersion ? Integer.toString(minVersion) : minVersion + " to " + maxVersion;
     }
@@ -34,8 +37,18 @@ public record Release(String name, int minVersion, int maxVersion) {
                 + ", which has cluster version " + clusterVersion + "; this release supports " + versions() + ". "
                 + (isTooOld
                         ? "Start the node with a newer release: there is no downgrade after an upgrade is finalized"
-                        : "Start the node with an older release, and upgrade one release at a time, with 'aitta upgrade"
-                                + " finalize' after each")
+                        : adviceToFinalize(clusterVersion))
                 + " (see docs/UPGRADING.md)");
+    }
+
+    /** A node cannot tell whether the upgrade is not finalized or the news has not arrived, so the advice covers both. */
+    private static String adviceToFinalize(int clusterVersion) {
+        if (clusterVersion != CURRENT.minVersion - 1) {
+            return "Start the node with an older release, and upgrade one release at a time, with 'aitta upgrade"
+                    + " finalize' after each";
+        }
+        return "Finalize the upgrade with release " + LAST_WITH_OLDER_VERSION + " first: start all nodes with "
+                + LAST_WITH_OLDER_VERSION + ", and run 'aitta upgrade finalize'. If it is finalized already, a node has"
+                + " missed that, and only needs to rejoin its cluster with " + LAST_WITH_OLDER_VERSION + " once";
     }
 }

@@ -5,7 +5,9 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.Supplier;
 
 /**
  * The file {@code cluster-version} of a data directory: the highest cluster version that its node has known, as a line
@@ -19,14 +21,25 @@ public final class ClusterVersionFile {
 
     /** @throws ResourceUnavailableException if this release is too old or too new for the directory */
     static void requireSupported(Path dataDir) throws IOException {
-        var version = read(dataDir);
-        if (version.isPresent()) {
-            Release.CURRENT
-                    .problemWith("the data directory " + dataDir, version.getAsInt())
-                    .ifPresent(problem -> {
-                        throw new ResourceUnavailableException(problem);
-                    });
+        read(dataDir).ifPresent(version -> requireSupported(dataDir, version));
+    }
+
+    /**
+     * Checks a directory whose file has been lost, and does nothing if the file exists.
+     *
+     * @param cachedVersion supplies the version of the directory's cached topology; empty if there is none
+     * @throws ResourceUnavailableException if this release is too old or too new for that version
+     */
+    public static void requireSupportedIfMissing(Path dataDir, Supplier<Optional<Integer>> cachedVersion) {
+        if (!Files.exists(dataDir.resolve(NAME))) {
+            cachedVersion.get().ifPresent(version -> requireSupported(dataDir, version));
         }
+    }
+
+    private static void requireSupported(Path dataDir, int version) {
+        Release.CURRENT.problemWith("the data directory " + dataDir, version).ifPresent(problem -> {
+            throw new ResourceUnavailableException(problem);
+        });
     }
 
     /** Stores a version unless the file has the same or a higher one, and returns when it is durable. */

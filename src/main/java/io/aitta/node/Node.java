@@ -15,6 +15,7 @@ import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
 import io.aitta.config.BindFailures;
+import io.aitta.config.ClusterVersionFile;
 import io.aitta.config.ConfigException;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.HealthSettings;
@@ -76,6 +77,7 @@ import io.aitta.security.Security;
 import io.aitta.storage.journal.Journal;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.Regions;
+import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -218,6 +220,9 @@ final class Node implements AutoCloseable {
     }
 
     private void start(Consumer<NodeStorage> preparation) {
+        ClusterVersionFile.requireSupportedIfMissing(
+                directory.path(),
+                () -> new ClusterFile(directory.path()).cachedTopology().map(Topology::clusterVersion));
         var security = opened(Security.open(settings));
         var sections = Sections.read(settings);
         var forced = new ForcedRecovery(settings, directory);

@@ -121,6 +121,18 @@ class ClusterJoinerTest {
     }
 
     @Test
+    void aNewNodeDoesNotJoinAClusterOfVersionOne() {
+        var joiner = start(List.of("127.0.0.1:2"), Optional.empty());
+        joiner.tell(new ClusterJoiner.Greeting(
+                new Announcement(N2, "127.0.0.1:2", "old", "", 3, "", 1, 0), false, 2, 1, 2, true, List.of()));
+        assertThat(rejected)
+                .succeedsWithin(TIMEOUT)
+                .asString()
+                .contains("too new for the cluster, which has cluster version 1", "with release 0.2.0 first");
+        assertThat(found).isNotDone();
+    }
+
+    @Test
     void aNodeOnLoopbackStopsWhenASeedResolvesToAnotherMachine() {
         start(List.of("seed.invalid:7401"), Optional.empty());
         Await.until("the name is missed", () -> waitsFor.contains("seed.invalid:7401 (its name does not resolve)"));

@@ -1,8 +1,10 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
+import io.aitta.kv.WriteDelay;
 import io.aitta.partition.replica.Replica.Appended;
 import io.aitta.partition.replica.Replica.Read;
 import io.aitta.partition.replica.Replica.Request;
@@ -124,21 +126,62 @@ final class WaitingRequests {
         }
     }
 
-    private void propose() {
-        long now = local.nowNanos();
-        var throttle = local.throttle;
+    /** Proposes the next batch of the waiting writes, or arranges for the end of their delay. */
+    private void proposeUnlessDelayed(Status status) {
+        var delay = delayByLog(status);
+        if (delay == null) {
+            rejectGrowthIfDiskIsFull(status);
+            long now = local.nowNanos();
+            delay = delayByPacing(now);
+            if (delay == null) {
+                propose(now);
+                return;
+            }
+        }
+        switch (delay.resumer()) {
+            // handleWaiting() asks the log to report its progress, and starts the tick.
+            case LOG_PROGRESS -> {}
+            // The responses to the lease request also carry the clocks of the other nodes.
+            case LEASE_RENEWAL -> renewLease();
+            case TIMER -> scheduleNextBatch();
+            default -> throw Invariant.broken("a replica's queue cannot resume a write after %s", delay);
+        }
+    }
+
+    /** Why the log takes no batch now; null if it does. */
+    private @Nullable WriteDelay delayByLog(Status status) {
+        if (status.role() != Status.Role.PRIMARY || status.transferring()) {
+            return WriteDelay.NO_PRIMARY;
+        }
+        if (proposing != null || !mayProposeNext(status)) {
+            return WriteDelay.LOG_BUSY;
+        }
+        return replicaContext.replicas().clock().isSure() ? null : WriteDelay.CLOCK_UNSURE;
+    }
+
+    /** Why flow control holds the next batch back; null if it does not. Fixes {@link #pacedUntilNanos}. */
+    private @Nullable WriteDelay delayByPacing(long now) {
         // Topology changes are not paced: they are small, and may reduce the load on the store.
         if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
             pacedUntilNanos =
                     OptionalLong.of(now + replicaContext.replicas().pacer().delayNanos(now));
         }
-        long pauseNanos = Math.max(pacedUntilNanos.orElse(now) - now, throttle.nextBatchAtNanos(now) - now);
-        if (pauseNanos > 0) {
-            if (!timers.isTimerActive(Signal.NEXT_BATCH)) {
-                timers.startSingleTimer(Signal.NEXT_BATCH, Duration.ofNanos(pauseNanos));
-            }
-            return;
+        if (pacedUntilNanos.orElse(now) - now > 0) {
+            return WriteDelay.STORE_BACKLOG;
         }
+        return local.throttle.nextBatchAtNanos(now) - now > 0 ? WriteDelay.LEARNER_BEHIND : null;
+    }
+
+    private void scheduleNextBatch() {
+        if (!timers.isTimerActive(Signal.NEXT_BATCH)) {
+            long now = local.nowNanos();
+            long pauseNanos = Math.max(pacedUntilNanos.orElse(now) - now, local.throttle.nextBatchAtNanos(now) - now);
+            timers.startSingleTimer(Signal.NEXT_BATCH, Duration.ofNanos(Math.max(1, pauseNanos)));
+        }
+    }
+
+    private void propose(long now) {
+        var throttle = local.throttle;
         pacedUntilNanos = OptionalLong.empty();
         int mostOperations =
                 throttle.mostOperations(writes.count(), replicaContext.limits().batchOperations());
@@ -160,8 +203,8 @@ final class WaitingRequests {
      */
     private boolean mayProposeNext(Status status) {
         long uncommitted = status.lastIndex().value() - status.commitIndex().value();
-        if (writes.isEmpty() || uncommitted == 0) {
-            return !writes.isEmpty();
+        if (uncommitted == 0) {
+            return true;
         }
         return local.batchesMayOverlap
                 && uncommitted < replicaContext.replication().maxUncommitted()
@@ -275,21 +318,15 @@ final class WaitingRequests {
             if (!reads.serveAll()) {
                 renewLease();
             }
-            if (proposing == null && mayProposeNext(status)) {
-                if (replicaContext.replicas().clock().isSure()) {
-                    rejectGrowthIfDiskIsFull(status);
-                    propose();
-                } else {
-                    // The responses to the lease request also carry the clocks of the other nodes.
-                    renewLease();
-                }
-            }
         } else if (!isPrimary) {
             // Do not forward to a primary whose node votes but cannot take requests. It is about to transfer its role.
             primaryElsewhere(status)
                     .filter(replicaContext::reaches)
                     .or(() -> primaryByTopology(status))
                     .ifPresent(primary -> forward(primary, ticked));
+        }
+        if (!writes.isEmpty()) {
+            proposeUnlessDelayed(status);
         }
     }
 

@@ -7,14 +7,26 @@ import net.jqwik.api.lifecycle.PropertyExecutor;
 import net.jqwik.api.lifecycle.PropertyLifecycleContext;
 
 /**
- * Gives all jqwik properties a fixed seed, as the simulations have, so that a build's result depends only on the code.
- * {@code -Daitta.properties.seed=N} tries other inputs.
+ * Gives jqwik properties the seed {@link Tier#firstSeed}, as the simulations have, and adds the command that repeats a
+ * failure. A property that checks the statistics of its inputs would fail for an unlucky seed, so it sets its own with
+ * {@code @Property(seed = ...)}. {@code -Daitta.properties.seed=N} overrides both.
  */
 public final class PropertySeed implements AroundPropertyHook {
+    private static final String OVERRIDE = "aitta.properties.seed";
+
     @Override
     public PropertyExecutionResult aroundProperty(PropertyLifecycleContext context, PropertyExecutor property) {
-        context.attributes().setSeed(Long.toString(Long.getLong("aitta.properties.seed", 1)));
-        return property.execute();
+        String usual = context.attributes().seed().orElse(Integer.toString(Tier.firstSeed()));
+        String seed = System.getProperty(OVERRIDE, usual);
+        context.attributes().setSeed(seed);
+        var result = property.execute();
+        if (result.status() != PropertyExecutionResult.Status.FAILED) {
+            return result;
+        }
+        var failure = result.throwable().orElse(null);
+        String test = context.containerClass().getName() + "#" + context.targetMethod().getName();
+        return result.mapToFailed(new AssertionError(
+                "Repeat it with\n  " + Tier.command(test, OVERRIDE + "=" + seed) + "\n" + failure, failure));
     }
 
     @Override

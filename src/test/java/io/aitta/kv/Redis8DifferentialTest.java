@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
@@ -185,7 +186,7 @@ class Redis8DifferentialTest {
     private void compare(Current kind, String setUp, String grammar) throws IOException {
         var templates = grammar.lines().toList();
         try (var server = kind.start(directory)) {
-            for (int seed = 0; seed < SEEDS; seed++) {
+            Seeds.each(SEEDS, seed -> {
                 var random = new Random(seed);
                 var aitta = new MemoryRedis();
                 aitta.nowMillis = System.currentTimeMillis();
@@ -198,7 +199,7 @@ class Redis8DifferentialTest {
                 compare(lines, aitta, server.client());
                 assertThat(aitta.state.values().keySet())
                         .containsAll(aitta.state.fields().keySet());
-            }
+            });
         }
     }
 

@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
@@ -255,9 +256,9 @@ class RedisDifferentialTest {
 
     private void compare(String grammar, List<Integer> scales, int seeds) {
         var templates = grammar.lines().toList();
-        for (int seed = 0; seed < seeds; seed++) {
+        Seeds.each(seeds, seed -> {
             random = new Random(seed);
-            scale = scales.get(seed % scales.size());
+            scale = scales.get((int) (seed % scales.size()));
             memberPrefix = seed % 4 == 3 ? "long".repeat(10) : "";
             redis.call("flushall");
             var aitta = new MemoryRedis();
@@ -273,7 +274,7 @@ class RedisDifferentialTest {
             assertThat(aitta.state.values().keySet())
                     .containsAll(aitta.state.fields().keySet());
             RankTreeTest.checkAll(aitta.state);
-        }
+        });
     }
 
     private static Object normalized(String line, Object reply) {

@@ -34,7 +34,7 @@ final class SoakSimulators implements AutoCloseable {
         }
     }
 
-    /** Each begins at {@link io.aitta.Tier#firstSeed}, or has jqwik properties. */
+    /** Each begins at {@link io.aitta.Tier#firstSeed}, or has a property of its own for its seed. */
     private static final List<Simulator> ALL = List.of(
             new Simulator("sim.SimulationTest", "allInvariantsHoldForEverySeed"),
             new Simulator("sim.ClusterSimulationTest", "theClusterConvergesToThePlanWithoutLosingData"),
@@ -95,7 +95,7 @@ final class SoakSimulators implements AutoCloseable {
     private Duration run(Simulator simulator, int seed) throws IOException, InterruptedException {
         var scratch = Files.createDirectories(directory.resolve("scratch"));
         var output = directory.resolve(seed + ".log");
-        var seeds = List.of("-Daitta.seeds.first=" + seed, "-Daitta.properties.seed=" + seed);
+        var seeds = List.of("-Daitta.seeds.first=" + seed, "-Daitta.scale.seed=" + seed);
         var process = new ProcessBuilder(command(simulator, seeds, scratch))
                 .directory(scratch.toFile())
                 .redirectErrorStream(true)

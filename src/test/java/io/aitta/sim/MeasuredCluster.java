@@ -3,7 +3,6 @@ package io.aitta.sim;
 import static io.aitta.sim.SimulationFailure.unless;
 
 import com.google.protobuf.Message;
-import io.aitta.Tier;
 import io.aitta.common.NodeId;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.TableOptions;
@@ -28,6 +27,9 @@ import java.util.stream.IntStream;
 final class MeasuredCluster {
     static final long SECOND = 1_000 * Plan.MS;
 
+    /** Not derived from the commit: the bounds on costs hold for typical runs, and are not invariants. */
+    private static final long SEED = Long.getLong("aitta.scale.seed", 1);
+
     private static final long STEP_NANOS = 100 * Plan.MS;
     private static final long TIMEOUT_NANOS = 3_600 * SECOND;
 
@@ -46,7 +48,7 @@ final class MeasuredCluster {
     MeasuredCluster(int nodes, int tables, int partitions) {
         zones = nodes % 5 == 0 ? 5 : 3;
         var first = IntStream.rangeClosed(1, nodes).mapToObj(this::info).toList();
-        world = ClusterSimulation.measured(Tier.firstSeed(), first);
+        world = ClusterSimulation.measured(SEED, first);
         plane = world.measured.orElseThrow();
         costs = plane.costs;
         health = new SimHealth(world, costs, world.nodes());

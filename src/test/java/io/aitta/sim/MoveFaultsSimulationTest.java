@@ -2,6 +2,7 @@ package io.aitta.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Seeds;
 import io.aitta.common.NodeId;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.raft.Membership;
@@ -31,7 +32,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("slow")
 class MoveFaultsSimulationTest {
     private static final long SECOND = 1_000 * Plan.MS;
-    private static final long SEEDS = Long.getLong("aitta.sim.faults", 1);
+    private static final int SEEDS = Integer.getInteger("aitta.sim.faults", 1);
     /** With more entries than this, the log no longer has the first ones, so a new replica needs a snapshot. */
     private static final long FILLING = 20;
 
@@ -96,9 +97,9 @@ class MoveFaultsSimulationTest {
                 // Only a primary transfers its role.
                 if (step != MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER || source == Source.PRIMARY) {
                     for (Away away : Away.values()) {
-                        for (long seed = 1; seed <= SEEDS; seed++) {
+                        Seeds.each(SEEDS, seed -> {
                             outcomes.merge(outcomeOf(new Fault(step, victim, source, away, seed)), 1, Integer::sum);
-                        }
+                        });
                     }
                 }
             }
@@ -107,11 +108,10 @@ class MoveFaultsSimulationTest {
     }
 
     private static Move.Outcome outcomeOf(Fault fault) {
-        var trace = new Trace();
         try {
-            return new Round(fault, trace).play();
+            return Trace.ifItFails(trace -> new Round(fault, trace).play());
         } catch (AssertionError | RuntimeException broken) {
-            throw new AssertionError(fault + ": " + broken + "\n" + trace, broken);
+            throw new AssertionError(fault + ": " + broken, broken);
         }
     }
 

@@ -1,12 +1,28 @@
 package io.aitta.sim;
 
 import java.util.ArrayDeque;
+import java.util.function.Function;
 
 /** The last events of a simulation, one per line. */
 final class Trace {
     private static final int LINES = 200;
 
     private final ArrayDeque<String> lines = new ArrayDeque<>();
+
+    /** Runs a simulation without a trace, which is faster. If it fails, runs it again, and reports the end of its trace. */
+    static <T> T ifItFails(Function<Trace, T> simulation) {
+        try {
+            return simulation.apply(null);
+        } catch (AssertionError | RuntimeException broken) {
+            var trace = new Trace();
+            try {
+                simulation.apply(trace);
+            } catch (AssertionError | RuntimeException again) {
+                throw new AssertionError(again + "\n" + trace, again);
+            }
+            throw new IllegalStateException("the simulation failed, but not when it was repeated", broken);
+        }
+    }
 
     void add(long nanos, String format, Object... values) {
         lines.add(String.format("%10.3f ms  ", nanos / 1e6) + String.format(format, values));

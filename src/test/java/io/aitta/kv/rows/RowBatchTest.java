@@ -2,6 +2,7 @@ package io.aitta.kv.rows;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Seeds;
 import io.aitta.kv.MemoryState;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,7 +17,7 @@ class RowBatchTest {
 
     @Test
     void overlaysReadLikeAMapWithTheSameWrites() {
-        for (long seed = 0; seed < 300; seed++) {
+        Seeds.each(300, seed -> {
             var random = new Random(seed);
             var model = new TreeMap<Integer, Integer>();
             RowReader view = new MemoryState();
@@ -36,7 +37,7 @@ class RowBatchTest {
                     check(seed, random, view, model);
                 }
             }
-        }
+        });
     }
 
     private static void write(Random random, RowBatch batch, TreeMap<Integer, Integer> model) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.Seeds;
 import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.KeySpaces;
@@ -56,7 +57,7 @@ public class RankTreeTest {
     @ParameterizedTest
     @EnumSource
     void ranksAgreeWithAModel(Order order) {
-        for (int seed = 0; seed < SEEDS; seed++) {
+        Seeds.each(SEEDS, seed -> {
             random = new Random(seed);
             int height = 0;
             for (int step = 0; step < 300; step++) {
@@ -75,7 +76,7 @@ public class RankTreeTest {
                         .isTrue();
             }
             assertThat(height).isGreaterThan(3);
-        }
+        });
     }
 
     private void edit(SortedSetValue set, Order order, boolean grows) {

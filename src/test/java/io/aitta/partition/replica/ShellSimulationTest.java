@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.common.NodeId;
 import java.nio.file.Path;
@@ -25,24 +26,27 @@ import org.slf4j.LoggerFactory;
 /**
  * Replicas with their queues, limits, transport, snapshots and checkpoints keep the store's promises whatever happens
  * to nodes, disks and links. To run more worlds, use {@code -Daitta.shell.seeds=1000}. To repeat one of them with its
- * log, use {@code -Daitta.shell.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}.
+ * log, use {@code -Daitta.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}.
  *
- * <p>The worlds with odd seeds set aside random requests, as if their rows were not in memory. Worlds with a planted bug do
- * not, so the seeds that find those bugs do not depend on cold reads. Likewise, the nodes of every third world without a bug
- * are so far apart that their batches overlap.
+ * <p>The two lowest bits of a seed say whether its world sets aside random requests, as if their rows were not in memory, and
+ * whether its nodes are so far apart that their batches overlap. So any four consecutive seeds cover all combinations. Worlds
+ * with a planted bug have neither.
  */
 @Tag("slow")
 class ShellSimulationTest {
     private static final Logger LOG = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
 
-    private static final int MAX_TO_FIND = 20;
+    private static final int MAX_TO_FIND = 60;
+
+    private static final long COLD_READS = 1;
+    private static final long DISTANCE = 2;
 
     @TempDir
     Path directory;
 
     @BeforeAll
     static void beQuiet() {
-        LOG.setLevel(Long.getLong("aitta.shell.seed") == null ? Level.OFF : Level.INFO);
+        LOG.setLevel(Seeds.isRepeating() ? Level.INFO : Level.OFF);
     }
 
     @AfterAll
@@ -52,18 +56,15 @@ class ShellSimulationTest {
 
     @Test
     void allInvariantsHoldForEverySeed() {
-        var single = Long.getLong("aitta.shell.seed");
-        long first = single != null ? single : Tier.firstSeed();
-        long count = single != null ? 1 : Tier.seeds("aitta.shell.seeds", 1, 3, 5);
-        for (long seed = first; seed < first + count; seed++) {
-            run(seed, ShellBug.NONE, "world");
-        }
-    }
-
-    /** Otherwise a seed that has passed a hundred times could still fail, and its failure could not be repeated. */
-    @Test
-    void repeatsTheSameRunForTheSameSeed() {
-        assertThat(run(3, ShellBug.NONE, "first")).isEqualTo(run(3, ShellBug.NONE, "second"));
+        Seeds.each(Tier.seeds("aitta.shell.seeds", 4, 4, 12), seed -> {
+            var trace = run(seed, ShellBug.NONE, "world");
+            if (hasAll(seed, COLD_READS | DISTANCE)) {
+                // Otherwise a seed that has passed could still fail, and its failure could not be repeated.
+                assertThat(run(seed, ShellBug.NONE, "again"))
+                        .as("the second run of the same seed")
+                        .isEqualTo(trace);
+            }
+        });
     }
 
     /** Pekko's default circuit breaker would open after five failed recoveries, and stay open for a minute. */
@@ -82,49 +83,31 @@ class ShellSimulationTest {
 
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */
     @ParameterizedTest
-    @EnumSource(names = {"DISKS_LIE", "GAP_AT_START_OF_HISTORY", "SPLIT_RESETS_REVISION"})
-    void findsAPlantedBugInDurabilityRetentionAndSplits(ShellBug planted) {
-        assertFound(planted);
-    }
-
-    @ParameterizedTest
-    @EnumSource(
-            mode = EnumSource.Mode.EXCLUDE,
-            names = {"NONE", "DISKS_LIE", "GAP_AT_START_OF_HISTORY", "SPLIT_RESETS_REVISION"})
-    @Tag("nightly")
-    void findsEveryOtherPlantedBug(ShellBug planted) {
-        assertFound(planted);
-    }
-
-    private void assertFound(ShellBug planted) {
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    void findsEveryPlantedBug(ShellBug planted) {
         assumeTrue(planted.name().matches(System.getProperty("aitta.shell.bugs", ".*")));
 
-        for (long seed = 1; seed <= MAX_TO_FIND; seed++) {
-            try {
-                run(seed, planted, planted.name());
-            } catch (AssertionError found) {
-                System.out.println(planted + " was found with "
-                        + found.getMessage().lines().findFirst().orElseThrow());
-                return;
-            }
-        }
-        fail("not found in " + MAX_TO_FIND + " worlds");
+        Seeds.find(planted, seedThatFinds(planted), MAX_TO_FIND, seed -> run(seed, planted, planted.name()));
+    }
+
+    private static long seedThatFinds(ShellBug planted) {
+        return 1;
+    }
+
+    private static boolean hasAll(long seed, long bits) {
+        return (seed & bits) == bits;
     }
 
     /** @return what happened */
     private List<String> run(long seed, ShellBug planted, String name) {
         List<String> trace = new ArrayList<>();
         try (var world = new ShellWorld(seed, planted, directory.resolve(name + "-" + seed), trace::add)) {
-            world.hasColdReads = planted == ShellBug.NONE && seed % 2 != 0;
-            world.distanceNanos = planted == ShellBug.NONE && seed % 3 == 2 ? MILLISECONDS.toNanos(6) : 0;
+            world.hasColdReads = planted == ShellBug.NONE && hasAll(seed, COLD_READS);
+            world.distanceNanos = planted == ShellBug.NONE && hasAll(seed, DISTANCE) ? MILLISECONDS.toNanos(6) : 0;
             world.run();
             return trace;
         } catch (AssertionError | RuntimeException broken) {
-            throw new AssertionError(
-                    "seed " + seed + ": " + broken + "\n" + String.join("\n", trace)
-                            + "\nRepeat it with\n  mvn test -Pslow -Dtest=ShellSimulationTest -Daitta.shell.seed="
-                            + seed,
-                    broken);
+            throw new AssertionError(broken + "\n" + String.join("\n", trace), broken);
         } finally {
             if (Boolean.getBoolean("aitta.shell.trace")) {
                 trace.forEach(System.out::println);

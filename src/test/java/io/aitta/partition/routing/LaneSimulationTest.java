@@ -2,7 +2,9 @@ package io.aitta.partition.routing;
 
 import static org.assertj.core.api.Assertions.fail;
 
+import io.aitta.Seeds;
 import io.aitta.Tier;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -10,7 +12,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Lanes and evaluators keep writes in order and serve each waiter once, whatever happens between them. To run more worlds,
- * use {@code -Daitta.lanes.seeds=10000}. To repeat one of them with its trace, use {@code -Daitta.lanes.seed=S}.
+ * use {@code -Daitta.lanes.seeds=10000}. To repeat one of them with its trace, use {@code -Daitta.seed=S}.
  */
 @Tag("seeded")
 class LaneSimulationTest {
@@ -18,18 +20,11 @@ class LaneSimulationTest {
 
     @Test
     void allInvariantsHoldForEverySeed() {
-        var single = Long.getLong("aitta.lanes.seed");
-        long first = single != null ? single : Tier.firstSeed();
-        long count = single != null ? 1 : Tier.seeds("aitta.lanes.seeds", 10, 40, 80);
-        var jobs = new LaneJobs.Counts(0, 0, 0, 0);
-        for (long seed = first; seed < first + count; seed++) {
-            try {
-                jobs = jobs.plus(new LaneWorld(seed, LaneBug.NONE, single != null).run());
-            } catch (AssertionError | RuntimeException broken) {
-                throw new AssertionError("-Daitta.lanes.seed=" + seed + ": " + broken, broken);
-            }
-        }
-        System.out.println("The jobs of " + count + " worlds: " + jobs);
+        var jobs = new AtomicReference<>(new LaneJobs.Counts(0, 0, 0, 0));
+        Seeds.each(Tier.seeds("aitta.lanes.seeds", 10, 40, 80), seed -> {
+            jobs.set(jobs.get().plus(new LaneWorld(seed, LaneBug.NONE, Seeds.isRepeating()).run()));
+        });
+        System.out.println("The jobs of all worlds: " + jobs);
     }
 
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */

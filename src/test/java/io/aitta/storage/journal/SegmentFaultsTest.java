@@ -2,6 +2,7 @@ package io.aitta.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
@@ -52,14 +53,12 @@ class SegmentFaultsTest {
 
     @Test
     @Tag("slow")
-    void theLogAgreesWithItsModelForManySeeds() throws IOException {
-        for (int i = 0; i < Tier.seeds("aitta.journal.seeds", 6, 6, 20); i++) {
-            new Run(Tier.firstSeed() + i).run(60);
-        }
+    void theLogAgreesWithItsModelForManySeeds() {
+        Seeds.each(Tier.seeds("aitta.journal.seeds", 6, 6, 20), seed -> new Run(seed).run(60));
     }
 
     private final class Run {
-        final int seed;
+        final long seed;
         final Random random;
         final FaultyDisk disk;
         final JournalSettings settings;
@@ -70,7 +69,7 @@ class SegmentFaultsTest {
 
         SegmentJournal journal;
 
-        Run(int seed) {
+        Run(long seed) {
             this.seed = seed;
             random = new Random(seed);
             disk = new FaultyDisk(new Random(~seed));

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
+import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
@@ -97,9 +98,7 @@ class RowCacheTest {
     @Test
     @Tag("seeded")
     void readersAndRocksDbAgreeWithAModel() {
-        for (int i = 0; i < Tier.seeds("aitta.cache.seeds", 1, 3, 5); i++) {
-            run(Tier.firstSeed() + i, CacheWorld.Bug.NONE);
-        }
+        Seeds.each(Tier.seeds("aitta.cache.seeds", 1, 3, 5), seed -> run(seed, CacheWorld.Bug.NONE));
     }
 
     @ParameterizedTest

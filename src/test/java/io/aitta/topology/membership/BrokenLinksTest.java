@@ -2,6 +2,7 @@ package io.aitta.topology.membership;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Seeds;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -58,7 +59,7 @@ class BrokenLinksTest {
      */
     @Test
     void theRemainingNodesReachEachOther() {
-        for (long seed = 0; seed < 2_000; seed++) {
+        Seeds.each(2_000, seed -> {
             var random = new Random(seed);
             int count = 1 + random.nextInt(9);
             var members = new ArrayList<>(IntStream.range(0, count).boxed().toList());
@@ -80,7 +81,7 @@ class BrokenLinksTest {
             }
             Collections.shuffle(members, random);
             assertThat(links.nodesToRemove(members, AGE)).as("seed %d", seed).isEqualTo(without);
-        }
+        });
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.aitta.topology.membership;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.common.NodeId;
 import io.aitta.topology.membership.SeedElection.Announcement;
@@ -183,8 +184,7 @@ class SeedElectionTest {
     @Test
     @Tag("seeded")
     void oneClusterFormsForAnyStartOrderAndDelays() {
-        int firstSeed = Tier.firstSeed() - 1;
-        for (int seed = firstSeed; seed < firstSeed + Tier.seeds("aitta.bootstrap.seeds", 200, 600, 2_000); seed++) {
+        Seeds.each(Tier.seeds("aitta.bootstrap.seeds", 200, 600, 2_000), seed -> {
             var random = new Random(seed);
             var world = new World(random);
             int nodes = 2 + random.nextInt(5);
@@ -202,8 +202,8 @@ class SeedElectionTest {
                 world.start(node(name, world.now, cluster, String.join(" ", names), seeds.toArray(String[]::new)));
             }
             world.runFor(20);
-            assertThat(world.clusters()).as("seed %d", seed).containsExactly(new TreeSet<>(starting));
-        }
+            assertThat(world.clusters()).containsExactly(new TreeSet<>(starting));
+        });
     }
 
     @Test

@@ -5,6 +5,7 @@ import static io.aitta.topology.rules.TopologyDriver.id;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Maps;
+import io.aitta.Seeds;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -97,7 +98,7 @@ class ForcedTopologyTest {
     /** The topology and each replica stop at their own points of a random series of splits, and any replica may be missing. */
     @Test
     void everySlotThatTheSurvivorHasIsKeptHoweverFarItsTopologyIsBehind() {
-        for (int seed = 0; seed < 200; seed++) {
+        Seeds.each(200, seed -> {
             var random = new Random(seed);
             var history = new ArrayList<>(List.of(cluster.topology()));
             for (int i = 0; i < 5; i++) {
@@ -123,7 +124,7 @@ class ForcedTopologyTest {
                                     .orElseThrow()
                                     .slots()))
                     .isTrue());
-        }
+        });
     }
 
     @Test

@@ -5,6 +5,7 @@ import static io.aitta.partition.replica.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Seeds;
 import io.aitta.health.FakeHealth;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
@@ -289,7 +290,7 @@ class BulkReadsTest {
      */
     @Test
     void despiteWritesBetweenPagesStableKeysAreReturnedOnceAndNoKeyIsInvented() {
-        for (long seed = 1; seed <= 25; seed++) {
+        Seeds.each(25, seed -> {
             var random = new Random(seed);
             remove(KeySpan.ALL);
             var staying = new TreeSet<String>();
@@ -318,7 +319,7 @@ class BulkReadsTest {
             assertThat(seen).as("seed %d", seed).doesNotHaveDuplicates().isSorted();
             assertThat(seen).as("seed %d", seed).containsAll(staying);
             assertThat(ever).as("seed %d", seed).containsAll(seen);
-        }
+        });
     }
 
     private void write(Random random, TreeSet<String> staying, HashSet<String> ever) {

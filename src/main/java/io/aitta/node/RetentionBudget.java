@@ -1,6 +1,6 @@
 package io.aitta.node;
 
-import io.aitta.partition.replica.binlog.RetentionSettings;
+import io.aitta.partition.replica.retention.RetentionSettings;
 import io.aitta.storage.journal.Journal;
 import java.io.File;
 import java.util.function.LongSupplier;

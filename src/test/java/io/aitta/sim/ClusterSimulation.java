@@ -7,7 +7,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.config.Settings;
 import io.aitta.history.Operation;
 import io.aitta.orchestrator.OrchestratorSettings;
-import io.aitta.partition.replica.ReplicaSettings;
+import io.aitta.partition.replica.host.ReplicaSettings;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;

@@ -2,7 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Operations;
-import io.aitta.partition.replica.reads.IoThreads.Priority;
+import io.aitta.partition.replica.cold.IoThreads.Priority;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -6,7 +6,6 @@ import io.aitta.health.ClusterHealth;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.requests.Placements;
-import io.aitta.partition.replica.requests.ReplicaRefs;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.partition.replica.snapshot.SnapshotTransport;
 import io.aitta.raft.Jitter;

@@ -16,7 +16,6 @@ import io.aitta.partition.replica.ReplicaState.Running;
 import io.aitta.partition.replica.flow.QueueMemory;
 import io.aitta.partition.replica.flow.WritePacer;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.ReplicaRefs;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Input;

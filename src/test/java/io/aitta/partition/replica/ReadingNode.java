@@ -8,8 +8,6 @@ import io.aitta.partition.replica.host.AbsentReplica;
 import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.requests.Placements;
-import io.aitta.partition.replica.requests.ReplicaRefs;
-import io.aitta.partition.replica.requests.Requester;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.raft.Input;

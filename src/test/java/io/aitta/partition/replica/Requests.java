@@ -2,7 +2,6 @@ package io.aitta.partition.replica;
 
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.Query;
-import io.aitta.partition.replica.requests.Requester;
 import io.aitta.proto.record.v1.GetOperation;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

@@ -1,8 +1,8 @@
 package io.aitta.partition.replica;
 
 import io.aitta.kv.rows.RowReader;
-import io.aitta.partition.replica.reads.ColdReads;
-import io.aitta.partition.replica.reads.IoThreads;
+import io.aitta.partition.replica.cold.ColdReads;
+import io.aitta.partition.replica.cold.IoThreads;
 import io.aitta.storage.rocksdb.DiskLatency;
 import java.util.Optional;
 import java.util.concurrent.Executor;

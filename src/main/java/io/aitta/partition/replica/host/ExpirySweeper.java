@@ -7,7 +7,7 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
-import io.aitta.partition.replica.reads.IoThreads;
+import io.aitta.partition.replica.cold.IoThreads;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;

@@ -4,7 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaContext;
-import io.aitta.partition.replica.requests.RequestTransport;
+import io.aitta.partition.replica.remote.RequestTransport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;

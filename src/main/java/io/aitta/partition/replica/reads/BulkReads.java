@@ -9,6 +9,7 @@ import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.binlog.ChangeLog;
+import io.aitta.partition.replica.cold.IoThreads;
 import io.aitta.partition.replica.reads.OpenScans.Snapshot;
 import io.aitta.partition.replica.reads.OpenScans.Taken;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;

@@ -3,7 +3,7 @@ package io.aitta.partition.replica.snapshot;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth;
-import io.aitta.partition.replica.requests.RequestCodec;
+import io.aitta.partition.replica.remote.RequestCodec;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Position;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Reply;
 import io.aitta.partition.transport.DataTransport;

@@ -8,6 +8,8 @@ import io.aitta.common.HeapPool;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.Statuses;
+import io.aitta.partition.replica.retention.BinlogRetention;
+import io.aitta.partition.replica.retention.RetentionPlans;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
@@ -110,9 +112,8 @@ class ChangeLogTest {
         void checkpoint(long budgetBytes, long nowMillis) {
             var index = new LogIndex(applied.getAppliedIndex());
             persist(new BinlogEvent.CheckpointTaken(index, new Term(applied.getAppliedTerm()), index.next()));
-            var plan = new RetentionPlan.Log(state.history().chunks(), index.value(), Long.MAX_VALUE);
-            RetentionPlan.trim(List.of(plan), budgetBytes, DAY, nowMillis);
-            state.history().trim(new LogIndex(plan.keptAfter()), nowMillis).ifPresent(this::persist);
+            long keptAfter = RetentionPlans.keptAfter(state.history(), index.value(), budgetBytes, DAY, nowMillis);
+            state.history().trim(new LogIndex(keptAfter), nowMillis).ifPresent(this::persist);
             rows.headMap(state.purgeableTo(), true).clear();
         }
 
@@ -305,7 +306,8 @@ class ChangeLogTest {
         assertThat(BinlogRetention.snapshotHistoryAfter(history, 1_000, 1L << 40, 0))
                 .isEqualTo(984);
         assertThat(BinlogRetention.snapshotHistoryAfter(history, 1_000, 600 << 20, 501))
-                .isEqualTo(500);
+                .as("the index before the chunk that has entry 501")
+                .isEqualTo(489);
         assertThat(BinlogRetention.snapshotHistoryAfter(history, 1_000, 400 << 20, 501))
                 .isEqualTo(984);
     }

@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.binlog;
+package io.aitta.partition.replica.retention;
 
 import com.google.common.collect.Maps;
 import io.aitta.common.HeapShare;

@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.reads;
+package io.aitta.partition.replica.cold;
 
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import java.util.ArrayDeque;

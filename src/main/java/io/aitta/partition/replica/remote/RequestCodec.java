@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.requests;
+package io.aitta.partition.replica.remote;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
@@ -7,8 +7,10 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.Requester;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
+import io.aitta.partition.replica.requests.Query;
 import io.aitta.proto.record.v1.PartitionName;
 import io.aitta.proto.record.v1.ReplicaRequest;
 import io.aitta.proto.record.v1.ReplicaRequest.Read;

@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.binlog;
+package io.aitta.partition.replica.retention;
 
 import io.aitta.proto.record.v1.HistoryChunk;
 import io.aitta.storage.journal.History;

@@ -1,11 +1,11 @@
-package io.aitta.partition.replica;
+package io.aitta.partition.replica.host;
 
 import io.aitta.common.Pipelining;
 import io.aitta.common.SizeLimits;
 import io.aitta.config.ConfigSection;
 import io.aitta.config.Settings;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
-import io.aitta.partition.replica.binlog.RetentionSettings;
+import io.aitta.partition.replica.retention.RetentionSettings;
 import io.aitta.raft.RaftConfig;
 import io.aitta.storage.rocksdb.StoreSizing;
 import java.time.Duration;

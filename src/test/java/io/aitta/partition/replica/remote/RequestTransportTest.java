@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.requests;
+package io.aitta.partition.replica.remote;
 
 import static io.aitta.partition.replica.FakeStore.gets;
 import static io.aitta.partition.replica.FakeStore.got;
@@ -27,6 +27,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.transport.FakeTransport;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.Change;

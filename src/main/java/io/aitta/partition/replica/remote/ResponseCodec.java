@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.requests;
+package io.aitta.partition.replica.remote;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;

@@ -1,6 +1,5 @@
-package io.aitta.partition.replica.requests;
+package io.aitta.partition.replica;
 
-import io.aitta.partition.replica.Replica;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** The node that waits for the response to a request. Equal requesters may get their responses in one message. */

@@ -1,11 +1,11 @@
-package io.aitta.partition.replica.reads;
+package io.aitta.partition.replica.cold;
 
-import static io.aitta.partition.replica.reads.IoThreads.Priority.BACKGROUND;
-import static io.aitta.partition.replica.reads.IoThreads.Priority.REQUEST;
+import static io.aitta.partition.replica.cold.IoThreads.Priority.BACKGROUND;
+import static io.aitta.partition.replica.cold.IoThreads.Priority.REQUEST;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.partition.replica.reads.IoThreads.Priority;
+import io.aitta.partition.replica.cold.IoThreads.Priority;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;

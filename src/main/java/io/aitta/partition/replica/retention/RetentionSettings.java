@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.binlog;
+package io.aitta.partition.replica.retention;
 
 import io.aitta.config.ConfigSection;
 import java.time.Duration;

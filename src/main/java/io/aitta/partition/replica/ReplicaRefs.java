@@ -1,8 +1,7 @@
-package io.aitta.partition.replica.requests;
+package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.Replica;
 
 /** References to all replicas of the cluster. Thread-safe. */
 @FunctionalInterface

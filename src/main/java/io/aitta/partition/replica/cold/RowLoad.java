@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.reads;
+package io.aitta.partition.replica.cold;
 
 import io.aitta.kv.Trial;
 import io.aitta.kv.rows.RowReader;

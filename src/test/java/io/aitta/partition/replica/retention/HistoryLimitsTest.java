@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.binlog;
+package io.aitta.partition.replica.retention;
 
 import static io.aitta.partition.replica.Statuses.N1;
 import static io.aitta.partition.replica.Statuses.N2;

@@ -1,9 +1,11 @@
-package io.aitta.partition.replica.requests;
+package io.aitta.partition.replica.remote;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.ReplicaRefs;
+import io.aitta.partition.replica.Requester;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.proto.record.v1.DataMessage;

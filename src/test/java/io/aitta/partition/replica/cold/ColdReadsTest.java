@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.reads;
+package io.aitta.partition.replica.cold;
 
 import static io.aitta.kv.Commands.command;
 import static org.assertj.core.api.Assertions.assertThat;

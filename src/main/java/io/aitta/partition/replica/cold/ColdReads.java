@@ -1,8 +1,8 @@
-package io.aitta.partition.replica.reads;
+package io.aitta.partition.replica.cold;
 
 import io.aitta.kv.Trial;
 import io.aitta.partition.replica.LocalReplica;
-import io.aitta.partition.replica.reads.IoThreads.Priority;
+import io.aitta.partition.replica.cold.IoThreads.Priority;
 import io.aitta.storage.rocksdb.DiskLatency;
 import java.util.List;
 import java.util.concurrent.Executor;

@@ -1,4 +1,4 @@
-package io.aitta.partition.replica.binlog;
+package io.aitta.partition.replica.retention;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

@@ -50,7 +50,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import java.util.function.IntSupplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -228,7 +227,6 @@ public final class Evaluator {
 
     private boolean mayHoldCollections;
     private Optional<Following> following;
-    private IntSupplier clusterVersion = () -> 0;
     private BooleanSupplier announcesExpired = () -> false;
 
     private Optional<String> growthRejection = Optional.empty();
@@ -470,15 +468,6 @@ public final class Evaluator {
     }
 
     /**
-     * @param version supplies the cluster version that this node knows. It affects only the removal of expired keys
-     *     (see {@link LiveImportState#LEGACY_KEY}), because requests carry their own cluster version
-     */
-    public Evaluator atClusterVersion(IntSupplier version) {
-        clusterVersion = version;
-        return this;
-    }
-
-    /**
      * @param announces whether the table currently publishes the keyspace event {@code expired}; called for each entry
      */
     public Evaluator announcingExpired(BooleanSupplier announces) {
@@ -614,7 +603,7 @@ public final class Evaluator {
             rows.rejectGrowth(growthRejection);
             keys.countSubscribersWith(subscribers);
             keys.announceExpired(announcesExpired.getAsBoolean());
-            keys.startFollowingAt(following, clusterVersion.getAsInt());
+            keys.startFollowingAt(following);
             position++;
             if (removals == null) {
                 removals = history.begin(revision);
@@ -953,7 +942,6 @@ public final class Evaluator {
          * @return null if the node has no {@link WorkMemory} for the operation now
          */
         private @Nullable Outcome execute(Operation operation, boolean mayDefer) {
-            keys.packAt(Operations.table(operation).getClusterVersion());
             keys.begin(Operations.maxBytes(operation));
             var outcome = mayDefer ? attemptWithoutWaiting(operation) : attempt(operation);
             if (outcome == null || outcome.hasRejected() || outcome.hasDeferred()) {

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
-import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.RemovalHistory.Removal;
@@ -85,7 +84,6 @@ public final class KeySpace {
     private boolean ignoresExpiry;
     private boolean isTrial;
     private boolean announcesExpired;
-    private boolean mayPack;
 
     /** Whether the current operation has left out optional work, because its rows are not in memory. */
     private boolean hasYielded;
@@ -95,8 +93,6 @@ public final class KeySpace {
      * Redis.
      */
     private Optional<Following> followingAtStart = Optional.empty();
-
-    private boolean obeysLegacyKey;
 
     /** Whether the current operation has written. */
     private boolean hasWritten;
@@ -412,14 +408,6 @@ public final class KeySpace {
     }
 
     /**
-     * Whether the current operation may create packed collections. Existing packed collections can always be read and
-     * written.
-     */
-    public boolean mayPack() {
-        return mayPack;
-    }
-
-    /**
      * Logs the deletion of a collection that a command has emptied.
      *
      * @param names the stored names of all its rows; null if they are not known
@@ -511,10 +499,7 @@ public final class KeySpace {
      * Returns no entries while the partition follows Redis: see {@link LiveImportState}.
      */
     List<ExpiryEntry> dueEntries(int limit) {
-        if (following().isPresent()
-                || obeysLegacyKey
-                        && slots.equals(SlotRange.ALL)
-                        && get(LiveImportState.LEGACY_KEY).isPresent()) {
+        if (following().isPresent()) {
             return List.of();
         }
         return new DueEntries(rows(), slots, timestampMillis).take(limit);
@@ -686,11 +671,6 @@ public final class KeySpace {
         add(Change.newBuilder().setFollowing(next));
     }
 
-    /** Whether {@link LiveImportState#LEGACY_KEY} still suspends the removal of expired keys. */
-    public boolean obeysLegacyKey() {
-        return obeysLegacyKey;
-    }
-
     // ---- for scripts, whose commands and duration are not known in advance ---------------------------------------
 
     /**
@@ -734,22 +714,13 @@ public final class KeySpace {
         history = removed;
     }
 
-    void startFollowingAt(Optional<Following> following, int clusterVersion) {
+    void startFollowingAt(Optional<Following> following) {
         followingAtStart = following;
-        obeysLegacyKey = !Feature.FOLLOWING_STATE.isEnabledAt(clusterVersion);
     }
 
     /** @param announces whether the table publishes the keyspace event {@code expired}. Every set then reads the old row */
     void announceExpired(boolean announces) {
         announcesExpired = announces;
-    }
-
-    /**
-     * @param clusterVersion the cluster version in the next operation, which decides whether the collections that the
-     *     operation creates may be packed
-     */
-    void packAt(int clusterVersion) {
-        mayPack = Feature.PACKED_COLLECTIONS.isEnabledAt(clusterVersion);
     }
 
     void countSubscribersWith(ToIntFunction<Publication> counter) {

@@ -1,6 +1,5 @@
 package io.aitta.kv;
 
-import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
@@ -15,13 +14,6 @@ import java.util.Optional;
  * command on keys, watch, export or backup sees it.
  */
 public final class LiveImportState {
-    /**
-     * The key in which release 0.1.0 stores the id of the import and its position. A node of 0.1.0 may be primary until
-     * the cluster version is 2, so until then all nodes suspend the removal of expired keys while this key exists.
-     * Afterwards it is an ordinary key.
-     */
-    public static final ByteString LEGACY_KEY = ByteString.copyFromUtf8("aitta:following");
-
     /** The position of a source that has sent nothing yet. */
     public static final long START = Long.MIN_VALUE;
 

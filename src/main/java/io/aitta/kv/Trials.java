@@ -110,7 +110,6 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
         keys.onPrimary(new LogClock(nowMillis), new RemovalHistory(0).begin(0));
         keys.markAsTrial();
         keys.announceExpired(announcesExpired);
-        keys.packAt(Operations.table(operation).getClusterVersion());
         keys.begin(Operations.maxBytes(operation));
         OperationType.of(operation).action().run(operation, keys, Outcome.newBuilder());
     }

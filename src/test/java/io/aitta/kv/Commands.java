@@ -1,7 +1,6 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Release;
 import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
@@ -53,13 +52,6 @@ public final class Commands {
 
     public static byte[] write(Object... arguments) {
         return write(request(command(arguments)));
-    }
-
-    /** As {@link #write(Object...)}, at the newest cluster version. So the collections that it creates are packed. */
-    public static byte[] writePacked(Object... arguments) {
-        var request = request(command(arguments)).toBuilder();
-        request.getTableBuilder().setClusterVersion(Release.CURRENT.maxVersion());
-        return write(request.build());
     }
 
     /** Gives an operation of the gRPC API the limit {@link #MAX_BYTES}. */

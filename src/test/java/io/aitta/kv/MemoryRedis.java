@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -28,8 +27,8 @@ public final class MemoryRedis {
 
     public long nowMillis = 1;
 
-    /** That of the requests. */
-    public int clusterVersion = Release.CURRENT.maxVersion();
+    /** Whether each write is followed by {@link MemoryState#unpackAll}, so that no command finds a packed collection. */
+    public boolean unpacks;
 
     private int seed;
 
@@ -46,8 +45,11 @@ public final class MemoryRedis {
             return plain(read(command));
         }
         var request = Commands.request(command).toBuilder();
-        request.getTableBuilder().setMaxRequestBytes(maxWriteBytes).setClusterVersion(clusterVersion);
+        request.getTableBuilder().setMaxRequestBytes(maxWriteBytes);
         var outcome = state.apply(nowMillis, Commands.write(request.build())).get(0);
+        if (unpacks) {
+            state.unpackAll();
+        }
         return outcome.hasRejected() ? "-ERR " + outcome.getRejected().getMessage() : plain(outcome.getRedis());
     }
 
@@ -57,7 +59,7 @@ public final class MemoryRedis {
 
     private RedisReply read(RedisCommand command) {
         var get = Commands.read(command).toBuilder().setMaxReplyBytes(maxReplyBytes);
-        get.getRedisBuilder().setSeed(++seed).getTableBuilder().setClusterVersion(clusterVersion);
+        get.getRedisBuilder().setSeed(++seed);
         var outcome = state.get(get.build(), nowMillis);
         chunks = outcome.getPacked().getChunksCount();
         try {

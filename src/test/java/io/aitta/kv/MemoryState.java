@@ -130,6 +130,24 @@ public final class MemoryState implements RowReader {
         changes.addAll(EffectsCodec.forWatchers(effects));
     }
 
+    /**
+     * Stores every packed collection as separate rows, as in a partition that was written before cluster version 2. No
+     * entry may be pending.
+     */
+    public void unpackAll() {
+        assertThat(uncommitted).isEmpty();
+        storedValues().forEach((key, header) -> {
+            if (PackedRows.isPacked(header)) {
+                PackedRows.of(header).forEach((name, value) -> rows.put(
+                        RowLayout.field(key, name),
+                        StoredField.newBuilder().setValue(value).build().toByteArray()));
+                rows.put(
+                        RowLayout.value(key),
+                        header.toBuilder().clearPackedRows().build().toByteArray());
+            }
+        });
+    }
+
     private long nanos() {
         return nanos += tickNanos;
     }

@@ -26,7 +26,7 @@ class PackedCollectionsTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
     private static final Pattern VARIABLE = Pattern.compile("\\$[a-z]");
 
-    /** For any type. Cluster version 2 changes LTRIM and EXPIRE if they have no effect, so they always have one here. */
+    /** For any type. */
     private static final String ON_KEYS = ";del $k;rename $k $k;copy $k $k replace;pexpire $k 9$u;persist $k;dump $k"
             + ";memory usage $k;watch $k;set $k v px 1;sweep";
 
@@ -51,7 +51,7 @@ class PackedCollectionsTest {
     void repliesRowsAndEventsAreTheSameAsWithSeparateRows(String commands) {
         var templates = (commands + ";" + commands + ON_KEYS).split(";");
         var separate = new MemoryRedis();
-        separate.clusterVersion = 1;
+        separate.unpacks = true;
         var random = new Random(1);
         int packedSteps = 0;
         int unpackings = 0;
@@ -61,7 +61,7 @@ class PackedCollectionsTest {
 
             assertThat(run(redis, line)).as(line).isEqualTo(run(separate, line));
 
-            assertThat(withoutUnpacking(state.changes)).as(line).isEqualTo(separate.state.changes);
+            assertThat(withoutUnpacking(state.changes)).as(line).isEqualTo(withoutUnpacking(separate.state.changes));
             assertThat(state.values()).as(line).isEqualTo(separate.state.values());
             assertThat(state.fields()).as(line).isEqualTo(separate.state.fields());
             assertThat(state.expiryIndex()).as(line).isEqualTo(separate.state.expiryIndex());
@@ -91,8 +91,7 @@ class PackedCollectionsTest {
         if (line.equals("sweep")) {
             return redis.state.apply(redis.nowMillis, Operations.removeExpired(2));
         }
-        // At cluster version 2, the revision follows the version of the key.
-        return line.startsWith("watch") ? redis.list(line).get(0) : redis.call(line);
+        return redis.call(line);
     }
 
     private static List<Change> withoutUnpacking(List<Change> changes) {
@@ -141,14 +140,12 @@ class PackedCollectionsTest {
     }
 
     @Test
-    void eachCollectionKeepsItsEncodingWhateverClusterVersionARequestHas() {
-        redis.clusterVersion = 1;
+    void aSmallCollectionWithSeparateRowsKeepsThem() {
         redis.call("hset old a 1");
-        assertThat(EffectsCodec.decode(state.entries.get(0)).getRecordVersion()).isEqualTo(7);
-        redis.clusterVersion = 2;
+        state.unpackAll();
         redis.call("hset old b 2");
+        assertThat(EffectsCodec.decode(state.entries.get(0)).getRecordVersion()).isEqualTo(7);
         redis.call("hset new a 1");
-        redis.clusterVersion = 1;
         redis.call("hset new b 2");
 
         assertThat(state.isPacked("old")).isFalse();

@@ -53,7 +53,7 @@ class RecordBytesTest {
     @Test
     void theBytesOfAPackedCollectionNeverChange() {
         var state = new MemoryState();
-        state.apply(1000, Commands.writePacked("hset", KEY, "b", "22", "a", "1"));
+        state.apply(1000, Commands.write("hset", KEY, "b", "22", "a", "1"));
 
         String packed = "0001" + "0001" + "61" + "31" + "0001" + "0002" + "62" + "3232";
         assertThat(hex(state.get(RowLayout.value(KEY)))).isEqualTo("1001" + "2002" + "2802" + "320d" + packed);
@@ -61,7 +61,7 @@ class RecordBytesTest {
         String change = "0806" + "12016b" + "2001" + fields + "4002" + "6002" + "7a0468736574" + "82020d" + packed;
         assertThat(hex(state.entries.get(0))).isEqualTo("0808" + "10e807" + "1a32" + change + "2801");
 
-        state.apply(1000, Commands.writePacked("hset", KEY, "b", "x".repeat(PackedRows.MAX_BYTES)));
+        state.apply(1000, Commands.write("hset", KEY, "b", "x".repeat(PackedRows.MAX_BYTES)));
         assertThat(hex(state.entries.get(0))).startsWith("0808").endsWith("8a0206" + "0a0161" + "120131" + "2802");
     }
 

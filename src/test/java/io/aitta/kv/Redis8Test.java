@@ -2,50 +2,12 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
-/** What {@link Redis8DifferentialTest} cannot compare: time, replicated forms, and the cluster version. */
+/** What {@link Redis8DifferentialTest} cannot compare: time and replicated forms. */
 class Redis8Test {
     private final MemoryRedis redis = new MemoryRedis();
-
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "hsetex k fields 1 f v",
-                "hgetex k fields 1 f",
-                "hgetdel k fields 1 f",
-                "hexpire k 1 fields 1 f nx",
-                "msetex 1 k v",
-                "delex k",
-                "digest k",
-                "increx k",
-                "set k v ifne w",
-                "bitop one k a",
-                "zunion 1 a aggregate count",
-                "arset k 0 v",
-                "geosearch k bypolygon 3 0 0 1 1 2 0",
-                "xadd k acked * f v",
-                "xadd k idmpauto p * f v",
-                "xtrim k maxlen 1 delref",
-                "xdelex k ids 1 1",
-                "xackdel k g ids 1 1",
-                "xnack k g fail ids 1 1",
-                "xcfgset k idmp-maxsize 1",
-                "xidmprecord k p i 1",
-                "xreadgroup group g c claim 1 streams k >",
-                "restorepart k 0 array 0 replace 2 0 v",
-                "restorepart k 0 stream 0 replace 5 idempotency 1 1 0 0",
-                "follow start run 0"
-            })
-    void newCommandsNeedClusterVersion2(String command) {
-        redis.clusterVersion = 1;
-        assertThat(redis.call(command)).asString().contains("needs cluster version 2");
-        assertThat(redis.state.values()).isEmpty();
-    }
 
     @Test
     void anIdempotentIdExpiresAndLeavesNoRows() {
@@ -100,20 +62,5 @@ class Redis8Test {
         assertThat(redis.call("arnext b")).isNull();
         assertThat(redis.call("arinsert b v")).isEqualTo("-ERR insert index overflow");
         assertThat(redis.call("ardelrange b 18446744073709551614 0")).isEqualTo(2L);
-    }
-
-    /** The evaluator of {@link MemoryState} knows no cluster version, so it counts as 1. */
-    @Test
-    void theImporterOfTheFirstReleaseContinuesUntilTheUpgradeIsFinalized() {
-        redis.clusterVersion = 1;
-        redis.call("set", "aitta:following", "run 0");
-        assertThat(redis.call("replay run 0 1 5 set k v pxat 1000")).isEqualTo(1L);
-        redis.nowMillis = 2_000;
-        redis.state.apply(redis.nowMillis, Operations.removeExpired(10));
-        redis.call("replay run 1 2 2 persist k");
-        assertThat(redis.list("mget k aitta:following")).isEqualTo(List.of("v", "run 2"));
-
-        redis.clusterVersion = 2;
-        assertThat(redis.call("replay run 2 3 2 del k")).isEqualTo(0L);
     }
 }

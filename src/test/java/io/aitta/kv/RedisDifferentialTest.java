@@ -6,7 +6,6 @@ import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
-import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.types.Chunks;
 import io.aitta.kv.types.RankTreeTest;
@@ -264,8 +263,8 @@ class RedisDifferentialTest {
             var aitta = new MemoryRedis();
             aitta.maxWriteBytes = SizeLimits.DEFAULT_REQUEST;
             for (int i = 0; i < COMMANDS; i++) {
-                // Every fifth seed begins with collections that are not packed, as before an upgrade is finalized.
-                aitta.clusterVersion = seed % 5 == 1 && i < COMMANDS / 2 ? 1 : Release.CURRENT.maxVersion();
+                // Every fifth seed begins with collections that are not packed, as in data from before cluster version 2.
+                aitta.unpacks = seed % 5 == 1 && i < COMMANDS / 2;
                 String line = expand(templates.get(random.nextInt(templates.size())));
                 assertThat(normalized(line, aitta.call(line)))
                         .as("seed %d, command %d: %s", seed, i, line)

@@ -97,7 +97,11 @@ final class RedisModel {
                         : Replies.flag(false);
             case "getex" -> {
                 var value = string(key);
-                expire(key, words.size() == 3 ? 0 : Long.parseLong(words.get(3)));
+                if (words.size() == 3) {
+                    expire(key, 0);
+                } else {
+                    rewriteExpiry(key, Long.parseLong(words.get(3)));
+                }
                 yield Replies.bulkOrNil(value);
             }
             case "persist" -> Replies.flag(expire(key, 0));
@@ -165,9 +169,19 @@ final class RedisModel {
                 && (!options.contains("GT") || before != 0 && after > before)
                 && (!options.contains("LT") || before == 0 || after < before);
         if (holds) {
-            expire(key, after);
+            rewriteExpiry(key, after);
         }
         return Replies.flag(holds);
+    }
+
+    /** Counts as a write even if the key has this expiry time already. */
+    private void rewriteExpiry(ByteString key, long expires) {
+        if (!expire(key, expires)) {
+            state.current(key).ifPresent(cell -> {
+                state.putCell(key, cell.toBuilder().setVersion(version).build());
+                state.revision = version;
+            });
+        }
     }
 
     private boolean expire(ByteString key, long expires) {

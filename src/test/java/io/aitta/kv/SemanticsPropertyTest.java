@@ -65,9 +65,6 @@ class SemanticsPropertyTest {
     private static final List<ByteString> FIELDS =
             List.of(ByteString.EMPTY, utf8("f"), utf8("ff"), utf8("g"), utf8("fg".repeat(505)));
 
-    /** At cluster version 2, these count as writes even if they change nothing. The model does not know that. */
-    private static final List<ByteString> STRICTLY_WATCHED = List.of(utf8("pexpireat"), utf8("getex"));
-
     /** What any replica is asked after each batch. */
     private static final List<GetOperation> READS = Stream.of("get", "pttl", "hgetall")
             .flatMap(name -> KEYS.stream().map(key -> Commands.read(Commands.command(name, key))))
@@ -106,6 +103,11 @@ class SemanticsPropertyTest {
         steady.announcesExpired = true;
         restarted.announcesExpired = true;
         for (Sent batch : batches(steps)) {
+            // Small hashes from before cluster version 2 have separate rows. The overlapping state keeps its hashes packed.
+            if (batch.timestampMillis % 2 == 0) {
+                steady.unpackAll();
+                restarted.unpackAll();
+            }
             var operations = batch.operations.toArray(byte[][]::new);
             var before = new Followed(new HashMap<>(steady.values()), new HashMap<>(steady.fields()));
             var outcomes = steady.apply(batch.timestampMillis, operations);
@@ -308,12 +310,9 @@ class SemanticsPropertyTest {
                 .as((commands, keys) ->
                         Commands.multi(commands).toBuilder().addAllWatched(keys).build());
         var requests = Arbitraries.oneOf(commands().map(Commands::request), transactions);
-        return Combinators.combine(requests, timesToLive(), clusterVersions())
-                .as((request, timeToLive, clusterVersion) -> {
-                    boolean isModeled = request.getCommandsList().stream()
-                            .noneMatch(command -> STRICTLY_WATCHED.contains(command.getArguments(0)));
+        return Combinators.combine(requests, timesToLive())
+                .as((request, timeToLive) -> {
                     var table = Commands.TABLE.toBuilder()
-                            .setClusterVersion(isModeled ? clusterVersion : 1)
                             .setDefaultTimeToLiveMillis(timeToLive)
                             .setMaxValueBytes(25);
                     return operation()
@@ -413,15 +412,9 @@ class SemanticsPropertyTest {
         });
     }
 
-    /** Version 2 packs new hashes. Nodes learn of it at different times, so both versions write to one partition. */
-    private static Arbitrary<Integer> clusterVersions() {
-        return Arbitraries.of(1, 2);
-    }
-
     private static Arbitrary<TableSettings> tables() {
-        return Combinators.combine(timesToLive(), Arbitraries.of(1, 5, 1000), clusterVersions())
-                .as((timeToLive, max, clusterVersion) -> TableSettings.newBuilder()
-                        .setClusterVersion(clusterVersion)
+        return Combinators.combine(timesToLive(), Arbitraries.of(1, 5, 1000))
+                .as((timeToLive, max) -> TableSettings.newBuilder()
                         .setDefaultTimeToLiveMillis(timeToLive)
                         .setMaxValueBytes(max)
                         .build());

@@ -3,7 +3,6 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.EffectsCodec;
@@ -75,9 +74,8 @@ class WatchedKeysTest {
         }
 
         WatchedKey watch(String key) {
-            var read = Commands.read(Commands.command("watch", key)).toBuilder();
-            read.getRedisBuilder().getTableBuilder().setClusterVersion(Release.CURRENT.maxVersion());
-            var reply = state.get(read.build(), nowMillis).getRedis();
+            var read = Commands.read(Commands.command("watch", key));
+            var reply = state.get(read, nowMillis).getRedis();
             return WatchedKey.newBuilder()
                     .setKey(ByteString.copyFromUtf8(key))
                     .setVersion(reply.getElements(0).getInteger())
@@ -110,7 +108,6 @@ class WatchedKeysTest {
                         .map(WatchedKeysTest::command)
                         .toList();
                 var request = Commands.multi(commands).toBuilder().setTransaction(commands.size() > 1);
-                request.getTableBuilder().setClusterVersion(Release.CURRENT.maxVersion());
                 yield Commands.write(request.build());
             }
         };

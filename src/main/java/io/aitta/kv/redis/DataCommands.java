@@ -72,7 +72,7 @@ public final class DataCommands {
         SortCommand.register(registry);
         HashCommands.register(registry);
         FieldExpiryCommands.register(registry);
-        ArrayCommands.register(registry.since(Feature.REDIS_8));
+        ArrayCommands.register(registry);
     }
 
     private DataCommands() {}

@@ -12,7 +12,6 @@ import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.redis.DataCommand.Action;
-import io.aitta.kv.stream.StreamElements;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.ElementCodec;
 import io.aitta.kv.types.Elements;
@@ -205,11 +204,6 @@ public final class DumpCommands {
     }
 
     private static void load(Invocation call, Elements rows, ValueType type, List<Element> elements) {
-        if (type == ValueType.VALUE_TYPE_ARRAY) {
-            call.requireRedis8("array");
-        } else if (type == ValueType.VALUE_TYPE_STREAM && elements.stream().anyMatch(StreamElements::needsRedis8)) {
-            call.requireRedis8("a stream with released entries or idempotent ids");
-        }
         elements.forEach(element -> checkSizes(call, type, element));
         try {
             ElementCodec.load(rows, type, elements, EVENT);

@@ -1,6 +1,5 @@
 package io.aitta.kv.redis;
 
-import io.aitta.common.Feature;
 import io.aitta.kv.LiveImportState;
 import io.aitta.kv.WrongPartition;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -32,8 +31,7 @@ final class FollowCommand {
 
     static void register(Registry registry) {
         var keys = Keys.found(call -> hasKey(call) ? List.of(call.size() - 1) : List.of());
-        registry.since(Feature.FOLLOWING_STATE)
-                .add("follow", -2, DataCommand.Access.ADMIN, keys, FollowCommand::prepare);
+        registry.add("follow", -2, DataCommand.Access.ADMIN, keys, FollowCommand::prepare);
     }
 
     private static boolean hasKey(Arguments call) {

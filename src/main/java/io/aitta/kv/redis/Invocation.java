@@ -1,7 +1,6 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.types.Elements;
@@ -71,25 +70,9 @@ public final class Invocation extends Arguments {
         return table;
     }
 
-    /**
-     * Whether a command that Redis counts as a write must abort transactions that WATCH the key, even if the command
-     * changes nothing. An example is EXPIRE with the time that the key has already.
-     */
-    public boolean isWatchStrict() {
-        return Feature.STRICT_WATCH.isEnabledAt(table.getClusterVersion());
-    }
-
     /** The time to live of a new key if the command specifies none, in milliseconds; 0 if such keys never expire. */
     public long defaultTimeToLiveMillis() {
         return table.getDefaultTimeToLiveMillis();
-    }
-
-    /**
-     * Rejects an option that Redis 8 added to an older command, unless the cluster version enables
-     * {@link Feature#REDIS_8}.
-     */
-    public void requireRedis8(String option) {
-        RedisException.requireEnabled(Feature.REDIS_8, table.getClusterVersion(), option);
     }
 
     /** Opens the collection whose key is the argument at {@code position}. */

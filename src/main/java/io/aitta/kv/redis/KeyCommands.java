@@ -76,17 +76,14 @@ public final class KeyCommands {
     }
 
     /**
-     * The part of WATCH that reads keys. The reply has the version of each key, followed by the partition's revision if
-     * {@link Invocation#isWatchStrict}. The connection keeps these numbers until EXEC.
+     * The part of WATCH that reads keys. The reply has the version of each key, followed by the partition's revision.
+     * The connection keeps these numbers until EXEC.
      */
     static Action versions(Invocation call) {
         return keys -> {
             var versions = Replies.array();
             call.from(1).forEach(key -> versions.addElements(Replies.integer(keys.versionOf(key))));
-            if (call.isWatchStrict()) {
-                versions.addElements(Replies.integer(keys.revision()));
-            }
-            return versions.build();
+            return versions.addElements(Replies.integer(keys.revision())).build();
         };
     }
 
@@ -112,7 +109,7 @@ public final class KeyCommands {
             if (current.isEmpty() || !allows(options, current.get().getExpiresAtMillis(), newMillis)) {
                 return Replies.flag(false);
             }
-            expireOrDelete(keys, call.bytes(1), newMillis, call.isWatchStrict());
+            expireOrDelete(keys, call.bytes(1), newMillis, true);
             return Replies.flag(true);
         };
     }
@@ -123,7 +120,8 @@ public final class KeyCommands {
      * a timer.
      *
      * @param millis in Unix milliseconds; 0 for never
-     * @param writesSameTime whether to write even if the key has this expiry time already
+     * @param writesSameTime whether to write even if the key has this expiry time already. Redis counts that as a write,
+     *     which aborts the transactions that WATCH the key
      */
     public static void expireOrDelete(KeySpace keys, ByteString key, long millis, boolean writesSameTime) {
         if (millis != 0 && millis <= keys.nowMillis()) {

@@ -40,7 +40,7 @@ public final class RedisException extends RuntimeException {
     }
 
     /** @param word the command or option that needs the feature */
-    static void requireEnabled(Feature feature, int clusterVersion, String word) {
+    public static void requireEnabled(Feature feature, int clusterVersion, String word) {
         if (!feature.isEnabledAt(clusterVersion)) {
             throw new RedisException(ErrorReason.UPGRADE_NOT_FINALIZED, CODE + feature.notEnabled("'" + word + "'"));
         }

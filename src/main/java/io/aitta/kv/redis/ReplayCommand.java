@@ -1,15 +1,11 @@
 package io.aitta.kv.redis;
 
-import static io.aitta.kv.LiveImportState.LEGACY_KEY;
-
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.LiveImportState;
 import io.aitta.kv.redis.DataCommand.Action;
-import io.aitta.kv.types.Strings;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.TableSettings;
@@ -17,7 +13,6 @@ import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 
 /**
  * {@code REPLAY run [FROM source key first-slot last-slot] after (position count argument ...) ...} is Aitta's own
@@ -29,8 +24,7 @@ import java.util.Optional;
  * <p>The run is the id of the import, which {@link FollowCommand} starts. Each source (a Redis primary, numbered from
  * 0) has its own position. The partition must have reached the position {@code after}, so that no commands are skipped.
  * The key only selects the partition, and is neither read nor written. The slots are the range whose changes the caller
- * has included. Without FROM, as release 0.1.0 sends the command, the source is 0 and the table must be
- * single-partition.
+ * has included. Without FROM, the source is 0 and the table must be single-partition.
  *
  * <p>The reply is 1 on success. If it is {@link #NOT_FOLLOWING} or {@link #OTHER_SLOTS}, nothing was done.
  */
@@ -80,41 +74,20 @@ public final class ReplayCommand {
             if (keys.slots().first() != firstSlot || keys.slots().last() != lastSlot) {
                 return Replies.integer(OTHER_SLOTS);
             }
-            boolean isLegacy = keys.obeysLegacyKey() && !Feature.FOLLOWING_STATE.isEnabledAt(table.getClusterVersion());
-            var following = (isLegacy ? legacyPosition(keys) : keys.following())
+            var following = keys.following()
                     .filter(stored -> stored.getRun().equals(call.text(1)))
                     .filter(stored -> LiveImportState.positionOf(stored, source) >= after);
-            following.ifPresent(stored -> replay(stored, source, changes, table, keys, isLegacy));
+            following.ifPresent(stored -> replay(stored, source, changes, table, keys));
             return Replies.integer(following.isPresent() ? 1 : NOT_FOLLOWING);
         };
     }
 
     private static int source(Invocation call) {
-        RedisException.requireEnabled(Feature.FOLLOWING_STATE, call.table().getClusterVersion(), "FROM");
         long source = call.integer(3);
         if (source < 0 || source >= LiveImportState.MAX_SOURCES) {
             throw new RedisException("ERR the source is a number from 0 to " + (LiveImportState.MAX_SOURCES - 1));
         }
         return (int) source;
-    }
-
-    /**
-     * Reads the run and the position from the key in which release 0.1.0 stores them, so that an import of that release
-     * can continue until the upgrade is finalized.
-     */
-    private static Optional<Following> legacyPosition(KeySpace keys) {
-        String[] parts = Strings.getIfString(keys, LEGACY_KEY)
-                .orElse(ByteString.EMPTY)
-                .toStringUtf8()
-                .split(" ");
-        return parts.length != 2
-                ? Optional.empty()
-                : Numbers.read(ByteString.copyFromUtf8(parts[1])).stream()
-                        .mapToObj(position -> Following.newBuilder()
-                                .setRun(parts[0])
-                                .addPositions(position)
-                                .build())
-                        .findAny();
     }
 
     private static List<Change> changes(Invocation call, int from) {
@@ -135,7 +108,7 @@ public final class ReplayCommand {
     }
 
     private static void replay(
-            Following stored, int source, List<Change> changes, TableSettings table, KeySpace keys, boolean isLegacy) {
+            Following stored, int source, List<Change> changes, TableSettings table, KeySpace keys) {
         long reached = LiveImportState.positionOf(stored, source);
         long last = changes.get(changes.size() - 1).position;
         if (last <= reached) {
@@ -143,12 +116,8 @@ public final class ReplayCommand {
         }
         keys.ignoringExpiry(() -> changes.stream()
                 .filter(change -> change.position > reached && !change.arguments.isEmpty())
-                .forEach(change -> run(change.arguments, table, keys, isLegacy)));
-        if (isLegacy) {
-            keys.put(LEGACY_KEY, ByteString.copyFromUtf8(stored.getRun() + " " + last), 0, KeySpace.SILENT);
-        } else {
-            keys.setFollowing(LiveImportState.withPosition(stored, source, last));
-        }
+                .forEach(change -> run(change.arguments, table, keys)));
+        keys.setFollowing(LiveImportState.withPosition(stored, source, last));
     }
 
     /**
@@ -156,7 +125,7 @@ public final class ReplayCommand {
      * data or behavior differs from Redis's. The error is thrown as a {@linkplain RedisException#limit limit}, which
      * undoes the whole operation.
      */
-    private static void run(List<ByteString> arguments, TableSettings table, KeySpace keys, boolean isLegacy) {
+    private static void run(List<ByteString> arguments, TableSettings table, KeySpace keys) {
         String name = arguments.get(0).toStringUtf8().toLowerCase(Locale.ROOT);
         var command = RedisCommand.newBuilder()
                 .addAllArguments(arguments)
@@ -171,8 +140,6 @@ public final class ReplayCommand {
         var reply = DataCommands.runNested(command, table, keys);
         if (reply.getKind() == RedisReply.Kind.ERROR) {
             throw RedisException.limit(reply.getText().toStringUtf8());
-        } else if (isLegacy && DataCommands.keysOf(command).contains(LEGACY_KEY)) {
-            throw RedisException.limit("the key " + LEGACY_KEY.toStringUtf8() + " is reserved");
         }
     }
 

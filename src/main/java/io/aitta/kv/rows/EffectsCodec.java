@@ -19,7 +19,7 @@ public final class EffectsCodec {
 
     public static final int RECORD_VERSION = 7;
 
-    /** The version of an entry that writes or unpacks {@link PackedRows}. Release 0.1.0 rejects it. */
+    /** The version of an entry that writes or unpacks {@link PackedRows}. */
     public static final int PACKED_RECORD_VERSION = 8;
 
     private EffectsCodec() {}

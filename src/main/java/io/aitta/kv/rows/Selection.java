@@ -13,7 +13,7 @@ public record Selection(KeySpan span, SlotRange slots, boolean ordered, boolean 
         this(span, slots, ordered, false);
     }
 
-    /** Selects the keys of a bucket, beginning at a random key. Needs {@link io.aitta.common.Feature#RANDOM_SEEK}. */
+    /** Selects the keys of a bucket, beginning at a random key. */
     public static Selection fromRandomKeyOf(int bucket) {
         return new Selection(KeySpan.ALL, SlotRange.ofBuckets(bucket, bucket), false, true);
     }

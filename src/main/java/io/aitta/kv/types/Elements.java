@@ -408,7 +408,7 @@ public final class Elements {
     /** Deletes all rows, at a cost that does not depend on their number. */
     public void clear() {
         writes.deleteRange(prefix, afterPrefix(prefix));
-        packed = keys.mayPack() && PackedRows.supports(type) ? PackedRows.EMPTY : null;
+        packed = PackedRows.supports(type) ? PackedRows.EMPTY : null;
         size = 0;
         isCleared = true;
         isChanged = true;

@@ -251,7 +251,6 @@ class Proposer {
                     .essential(local.id().equals(PartitionId.META))
                     .countingSubscribers(local::subscribersOf)
                     .announcingExpired(local::announcesExpired)
-                    .atClusterVersion(local::clusterVersion)
                     .inRecoveryEpoch(status.term().recoveryEpoch());
         }
         term = status.term();

@@ -31,10 +31,10 @@ class FieldExpiryTest {
         return redis.state.changes.stream().map(Change::getEvent).toList();
     }
 
-    @ParameterizedTest(name = "cluster version {0}")
-    @ValueSource(ints = {1, 2})
-    void readsAreExactWhetherOrNotExpiredFieldsWereRemoved(int clusterVersion) {
-        redis.clusterVersion = clusterVersion;
+    @ParameterizedTest(name = "separate rows: {0}")
+    @ValueSource(booleans = {true, false})
+    void readsAreExactWhetherOrNotExpiredFieldsWereRemoved(boolean unpacks) {
+        redis.unpacks = unpacks;
         var random = new Random(1);
         var names = List.of("a", "b", "c", "d", "e", "f", "long".repeat(75), "\u00ff", "\u00ff\u0001a");
         var times = new TreeMap<String, Long>();

@@ -60,7 +60,7 @@ final class ShellQueue {
 
     private Write write(ShellNode node, Object... command) {
         int slot = KeyHash.slotOf(key.getBytes(StandardCharsets.UTF_8));
-        return Write.toKeys(node.placements.ownerOf(key), slot, Commands.writePacked(command));
+        return Write.toKeys(node.placements.ownerOf(key), slot, Commands.write(command));
     }
 
     private void produce() {

@@ -73,7 +73,7 @@ final class LaneJobs {
     }
 
     void push(LaneNode node) {
-        var push = Write.toKeys(FIRST, SLOT, Commands.writePacked("rpush", KEY, pushes++));
+        var push = Write.toKeys(FIRST, SLOT, Commands.write("rpush", KEY, pushes++));
         node.lanes.write(List.of(push), Acknowledgement.QUORUM, node.deadline(), false, response -> {});
     }
 

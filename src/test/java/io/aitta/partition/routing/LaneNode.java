@@ -177,7 +177,7 @@ final class LaneNode implements Placements {
                                         .setSequence(item.id + 1)
                                         .setStartedMillis(world.nowMillis())
                                         .build());
-                    case PUSH -> Commands.writePacked("rpush", tag.list(), id);
+                    case PUSH -> Commands.write("rpush", tag.list(), id);
                     case WAIT -> Commands.write("blmove", tag.list(), tag.takenBy(item), "left", "right", 0);
                     case FLUSH ->
                         Operations.deleteRange(

@@ -385,12 +385,12 @@ class ApplyPropertyTest {
                                         .setTimeToLiveMillis(time))),
                         // Two of the long values make a packed hash too large.
                         Combinators.combine(keys, names, Arbitraries.of("x", "y".repeat(600)))
-                                .as((key, name, value) -> Commands.writePacked("hset", key, name, value)),
+                                .as((key, name, value) -> Commands.write("hset", key, name, value)),
                         Combinators.combine(keys, names, names)
                                 .as((key, one, other) -> Commands.write("hdel", key, one, other)),
                         Combinators.combine(keys, keys, Arbitraries.of(true, false))
                                 .as((key, to, keep) -> keep
-                                        ? Commands.writePacked("copy", key, to, "REPLACE")
+                                        ? Commands.write("copy", key, to, "REPLACE")
                                         : Commands.write("rename", key, to)),
                         Combinators.combine(keys, values, times, conditions, Arbitraries.of(true, false))
                                 .as((key, value, time, condition, previous) ->

@@ -14,6 +14,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import java.nio.charset.StandardCharsets;
@@ -215,8 +216,9 @@ final class CacheWorld implements AutoCloseable {
                     case 0, 1 -> Commands.write("set", key, value);
                     case 2 -> Commands.write("del", key);
                     case 3 -> Commands.write("expire", key, 1 + random.nextInt(9));
-                    case 4 -> Commands.write("hset", "h{" + key + "}", field, value);
-                    case 5 -> Commands.writePacked("hset", "h{" + key + "}", field, value);
+                    // Too long for a packed hash.
+                    case 4 -> Commands.write("hset", "h{" + key + "}", field, value + "x".repeat(PackedRows.MAX_BYTES));
+                    case 5 -> Commands.write("hset", "h{" + key + "}", field, value);
                     default -> Commands.write("hdel", "h{" + key + "}", field);
                 });
     }

@@ -13,6 +13,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.HashField;
@@ -31,6 +32,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A hash has a row for each field. When its key is removed, these rows are removed, too. */
 class HashesTest {
     private static final PartitionId P = new PartitionId("t", 1, 0);
+
+    /** A hash with this value has separate rows. */
+    private static final String UNPACKABLE = "x".repeat(PackedRows.MAX_BYTES);
 
     @TempDir
     Path directory;
@@ -51,7 +55,8 @@ class HashesTest {
 
     @Test
     void fieldsAreReadByNameAndInTheirOrder() {
-        apply(replica, hash("h", Map.of("b", "2", "a", "1", "c", "3")), hash("ha", Map.of("x", "9")));
+        apply(replica, hash("h", Map.of("b", "2", "a", "1", "c", "3", "d", UNPACKABLE)), many("ha", 1));
+        apply(replica, Commands.write("hdel", "h", "d"));
         assertThat(read(command("hlen", "h")).getInteger()).isEqualTo(3);
         assertThat(texts(read(command("hmget", "h", "c", "z")))).containsExactly("3", null);
 
@@ -78,7 +83,7 @@ class HashesTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 128, 129, 3000})
     void smallAndLargeHashesLoseTheirFieldsWithTheirKey(int fields) {
-        apply(replica, many("h", fields), hash("g", Map.of("f", "1")), hash("h0", Map.of("f", "1")));
+        apply(replica, many("h", fields), many("g", 1), many("h0", 1));
         apply(replica, set("h", "value"));
         assertThat(fields()).containsOnlyKeys("g", "h0");
         apply(replica, many("h", fields), set("h", "value"), many("h", 1));
@@ -91,7 +96,7 @@ class HashesTest {
     @Test
     void aRangeDeletionRemovesOnlyTheFieldsOfItsKeys() {
         for (String key : List.of("a", "a\0", "a\0b", "b", "b\0", "c")) {
-            apply(replica, hash(key, Map.of("\0", "1", "f", "2")));
+            apply(replica, hash(key, Map.of("\0", "1", "f", UNPACKABLE)));
         }
         apply(replica, Operations.deleteRange(new KeySpan(utf8("a\0"), utf8("b\0")), null));
         assertThat(fields()).containsOnlyKeys("a", "b\0", "c");
@@ -118,7 +123,7 @@ class HashesTest {
 
     @Test
     void aMovedHashHasItsFieldsUnderTheOtherKey() {
-        apply(replica, hash("h", Map.of("a", "1", "b", "2")), hash("old", Map.of("z", "9")));
+        apply(replica, hash("h", Map.of("a", "1", "b", UNPACKABLE)), hash("old", Map.of("z", UNPACKABLE)));
         apply(replica, Commands.write("rename", "h", "old"));
         assertThat(fields()).isEqualTo(Map.of("old", 2));
     }
@@ -127,7 +132,7 @@ class HashesTest {
     void anExpiredHashIsRemovedWithItsFields() {
         var set = SetFieldsRequest.newBuilder()
                 .setKey(utf8("h"))
-                .addFields(field("f", "1"))
+                .addFields(field("f", UNPACKABLE))
                 .setTimeToLiveMillis(10);
         Entries.apply(
                 replica, 1000, List.of(Operations.encode(Operation.newBuilder().setSetFields(set), null)));
@@ -173,7 +178,7 @@ class HashesTest {
 
     @Test
     void thePackedRowsOfAHashAreReadWithItsKeyAndAreNotStoredSeparately() {
-        apply(replica, Commands.writePacked("hset", "{h}1", "a", 1, "b", 2, "c", 3), many("{h}2", 1));
+        apply(replica, Commands.write("hset", "{h}1", "a", 1, "b", 2, "c", 3), many("{h}2", 1));
         try (var view = replica.view()) {
             var separate = view.everything(null, 1, 1 << 20);
             assertThat(separate.rows()).extracting(ReplicaStore.Row::field).containsExactly(utf8("f0"));
@@ -218,7 +223,7 @@ class HashesTest {
     private static byte[] many(String key, int fields) {
         var all = new java.util.HashMap<String, String>();
         for (int i = 0; i < fields; i++) {
-            all.put("f" + i, "v");
+            all.put("f" + i, i == 0 ? UNPACKABLE : "v");
         }
         return hash(key, all);
     }

@@ -71,9 +71,6 @@ public final class FieldExpiryCommands {
         if (endsWithCondition) {
             condition.add(call.word(call.size() - 1));
         }
-        if (endsWithCondition || first > 4) {
-            call.requireRedis8(String.join(" ", condition));
-        }
         if (condition.size() > 1 && (condition.contains("NX") || condition.containsAll(Set.of("GT", "LT")))) {
             throw new RedisException("ERR Multiple condition flags specified");
         }

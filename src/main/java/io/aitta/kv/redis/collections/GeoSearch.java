@@ -189,7 +189,6 @@ final class GeoSearch implements Action {
 
     /** Reads the number of vertices and their coordinates. Returns the position of the last latitude. */
     private int readPolygon(int countAt, int left) {
-        call.requireRedis8("BYPOLYGON");
         long vertices = Streams.integer(call, countAt, "invalid number of vertices");
         require(vertices >= 3 && vertices <= left / 2, "GEOSEARCH BYPOLYGON must have at least 3 vertices");
         polygon = new GeoPolygon(IntStream.range(0, (int) vertices)

@@ -5,7 +5,6 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
@@ -50,10 +49,9 @@ public final class HashCommands {
         registry.add("hsetnx", 4, GROW, Keys.ONE, HashCommands::setIfMissing);
         registry.add("hstrlen", 3, READ, Keys.ONE, HashCommands::valueLength);
         registry.add("hvals", 2, READ, Keys.ONE, call -> all(call, false, true));
-        var newer = registry.since(Feature.REDIS_8);
-        newer.add("hgetdel", -5, SHRINK, Keys.ONE, HashCommands::getAndDelete);
-        newer.add("hgetex", -5, GROW, Keys.ONE, ExpiringFields::get);
-        newer.add("hsetex", -6, GROW, Keys.ONE, ExpiringFields::set);
+        registry.add("hgetdel", -5, SHRINK, Keys.ONE, HashCommands::getAndDelete);
+        registry.add("hgetex", -5, GROW, Keys.ONE, ExpiringFields::get);
+        registry.add("hsetex", -6, GROW, Keys.ONE, ExpiringFields::set);
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------

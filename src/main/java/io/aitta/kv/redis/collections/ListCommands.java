@@ -243,7 +243,8 @@ public final class ListCommands {
             long kept = ranks.count(list.size());
             list.drop(LEFT, kept == 0 ? list.size() : ranks.first(list.size()));
             list.drop(RIGHT, list.size() - kept);
-            if (kept > 0 && call.isWatchStrict()) {
+            if (kept > 0) {
+                // As in Redis, this aborts the transactions that WATCH the key, even if no element is removed.
                 list.touch();
             }
             list.save("ltrim");

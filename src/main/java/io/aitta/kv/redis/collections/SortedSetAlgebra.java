@@ -113,9 +113,6 @@ public final class SortedSetAlgebra implements Action {
                 }
             } else if (aggregates && option.equals("AGGREGATE") && call.hasAfter(i)) {
                 ignoresScores = call.word(++i).equals("COUNT");
-                if (ignoresScores) {
-                    call.requireRedis8("COUNT");
-                }
                 aggregate = AGGREGATES.get(ignoresScores ? 0 : call.choice(i, "SUM", "MIN", "MAX"));
             } else if (output == Output.REPLY && option.equals("WITHSCORES")) {
                 withScores = true;

@@ -2,7 +2,6 @@ package io.aitta.kv.redis.scripts;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpace;
@@ -188,8 +187,7 @@ public final class ScriptCall {
      * script sees only that slot, so the result would be silently incomplete.
      */
     private void requireOneSlot(String name, Arguments scan) {
-        if (!call.table().getSharded()
-                || !Feature.COMPLETE_SCRIPT_SCANS.isEnabledAt(call.table().getClusterVersion())) {
+        if (!call.table().getSharded()) {
             return;
         }
         var pattern = name.equals("keys")

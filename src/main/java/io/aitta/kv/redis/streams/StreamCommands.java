@@ -7,7 +7,6 @@ import static io.aitta.kv.redis.streams.Streams.require;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
@@ -51,12 +50,11 @@ public final class StreamCommands {
         var streams = Keys.found(StreamRead::keyPositions);
         registry.addBlocking("xread", -4, READ, streams, StreamRead::prepare, StreamRead::blocking);
         registry.addBlocking("xreadgroup", -7, SHRINK, streams, StreamRead::prepare, StreamRead::blocking);
-        var newer = registry.since(Feature.REDIS_8);
-        newer.add("xackdel", -6, SHRINK, Keys.ONE, call -> new StreamDeletion(call, true));
-        newer.add("xcfgset", -2, SHRINK, Keys.ONE, IdempotentAdd::configure);
-        newer.add("xdelex", -5, SHRINK, Keys.ONE, call -> new StreamDeletion(call, false));
-        newer.add("xidmprecord", 5, GROW, Keys.ONE, IdempotentAdd::record);
-        newer.add("xnack", -7, SHRINK, Keys.ONE, StreamGroupCommands::release);
+        registry.add("xackdel", -6, SHRINK, Keys.ONE, call -> new StreamDeletion(call, true));
+        registry.add("xcfgset", -2, SHRINK, Keys.ONE, IdempotentAdd::configure);
+        registry.add("xdelex", -5, SHRINK, Keys.ONE, call -> new StreamDeletion(call, false));
+        registry.add("xidmprecord", 5, GROW, Keys.ONE, IdempotentAdd::record);
+        registry.add("xnack", -7, SHRINK, Keys.ONE, StreamGroupCommands::release);
     }
 
     private static Action add(Invocation call) {
@@ -177,7 +175,6 @@ public final class StreamCommands {
                     readProducer(call, option);
                 } else if (references == null
                         && List.of("KEEPREF", "DELREF", "ACKED").contains(call.word(end))) {
-                    call.requireRedis8(call.word(end));
                     references = References.valueOf(call.word(end));
                 } else {
                     break;
@@ -188,7 +185,6 @@ public final class StreamCommands {
         }
 
         private void readProducer(Invocation call, String option) {
-            call.requireRedis8(option);
             require(producer == null, "syntax error, IDMP/IDMPAUTO specified multiple times");
             producer = IdempotentAdd.id(call, ++end, "producer");
             if (option.equals("IDMP")) {

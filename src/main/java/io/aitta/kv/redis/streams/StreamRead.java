@@ -129,12 +129,9 @@ final class StreamRead {
 
     static Action prepare(Invocation call) {
         var read = new StreamRead(call);
-        if (read.minIdleMillis >= 0) {
-            call.requireRedis8("CLAIM");
-            if (read.timeoutMillis == 0) {
-                throw RedisException.limit(
-                        "CLAIM needs a BLOCK timeout above 0, because entries that become idle wake no client");
-            }
+        if (read.minIdleMillis >= 0 && read.timeoutMillis == 0) {
+            throw RedisException.limit(
+                    "CLAIM needs a BLOCK timeout above 0, because entries that become idle wake no client");
         }
         return keys -> read.isGroupRead ? read.readAsGroup(call, keys) : read.read(call, keys);
     }

@@ -259,9 +259,6 @@ public final class BitCommands {
     private static Action combine(Invocation call) {
         var operator =
                 Enums.getIfPresent(Operator.class, call.word(1)).toJavaUtil().orElseThrow(RedisException::syntax);
-        if (operator.compareTo(Operator.NOT) > 0) {
-            call.requireRedis8(operator.name());
-        }
         if (operator == Operator.NOT && call.size() != 4) {
             throw new RedisException("ERR BITOP NOT must be called with a single source key.");
         } else if (call.size() - 3 < operator.minSources) {

@@ -6,7 +6,6 @@ import static io.aitta.kv.redis.DataCommand.Access.READ_VALUE;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
@@ -68,11 +67,10 @@ public final class StringCommands {
         registry.add("setrange", 4, GROW, Keys.ONE, StringCommands::setRange);
         registry.add("strlen", 2, READ, Keys.ONE, StringCommands::length);
         registry.add("substr", 4, READ_VALUE, Keys.ONE, StringCommands::getRange);
-        var newer = registry.since(Feature.REDIS_8);
-        newer.add("delex", -2, SHRINK, Keys.ONE, StringCommands::deleteIf);
-        newer.add("digest", 2, READ_VALUE, Keys.ONE, StringCommands::digest);
-        newer.add("increx", -2, GROW, Keys.ONE, BoundedIncrement::new);
-        newer.add("msetex", -4, GROW, Keys.found(StringCommands::countedPairs), StringCommands::setManyWithOptions);
+        registry.add("delex", -2, SHRINK, Keys.ONE, StringCommands::deleteIf);
+        registry.add("digest", 2, READ_VALUE, Keys.ONE, StringCommands::digest);
+        registry.add("increx", -2, GROW, Keys.ONE, BoundedIncrement::new);
+        registry.add("msetex", -4, GROW, Keys.found(StringCommands::countedPairs), StringCommands::setManyWithOptions);
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------
@@ -174,9 +172,6 @@ public final class StringCommands {
                         condition = option;
                     }
                     case "IFEQ", "IFNE", "IFDEQ", "IFDNE" -> {
-                        if (!option.equals("IFEQ")) {
-                            call.requireRedis8(option);
-                        }
                         requireNone(condition != null || !call.hasAfter(i));
                         condition = option;
                         expected = call.bytes(++i);
@@ -425,7 +420,7 @@ public final class StringCommands {
         return keys -> {
             var value = Strings.get(keys, call.bytes(1));
             if (value.isPresent()) {
-                KeyCommands.expireOrDelete(keys, call.bytes(1), expiresAtMillis, !persists && call.isWatchStrict());
+                KeyCommands.expireOrDelete(keys, call.bytes(1), expiresAtMillis, !persists);
             }
             return Replies.bulkOrNil(value);
         };

@@ -141,11 +141,11 @@ public final class BackupCreator {
                 repository.begin(begun);
             }
             if (clusterData.isPresent()) {
-                clusterData.get().writeTo(storage, begun.directory(), begun.format());
+                clusterData.get().writeTo(storage, begun.directory());
             }
             estimateSize(begun);
             var manifest = copyUnlessOvertaken(begun, new BackupChain(begun.full() ? List.of() : catalog.manifests()));
-            repository.complete(manifest, begun.format());
+            repository.complete(manifest);
             return manifest;
         }
     }
@@ -168,8 +168,7 @@ public final class BackupCreator {
         catalog.manifests().forEach(manifest -> repository.checkCluster(manifest.clusterId(), topology.getClusterId()));
         boolean full = options.full() || backupsNeeded(catalog, tables) >= options.longestChain();
         String directory = BackupRepository.newDirectory(catalog.newest() + 1);
-        var format = BackupFormat.ofCluster(topology.getClusterVersion());
-        return new Begun(directory, topology.getClusterId(), started, full, scope, tables, format);
+        return new Begun(directory, topology.getClusterId(), started, full, scope, tables, BackupFormat.WRITTEN);
     }
 
     /**

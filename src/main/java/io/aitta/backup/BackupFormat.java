@@ -1,38 +1,19 @@
 package io.aitta.backup;
 
-import io.aitta.common.Feature;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Optional;
-import java.util.zip.Deflater;
-import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 import net.jpountz.lz4.LZ4Exception;
 import net.jpountz.lz4.LZ4Factory;
 
-/**
- * The versions of the backup format. All of them can be read. A new backup is written in the newest format that the
- * cluster version enables.
- */
+/** The versions of the backup format. All of them can be read, and only {@link #WRITTEN} is written. */
 enum BackupFormat {
-    /** Release 0.1.0: a partition has one segment, and records are compressed with zlib. */
+    /** Of cluster version 1: a partition has one segment, and records are compressed with zlib. */
     SINGLE_FILE(4, "AITTABK2") {
-        @Override
-        byte[] compress(byte[] record) throws IOException {
-            var compressed = new ByteArrayOutputStream();
-            var deflater = new Deflater(Deflater.BEST_SPEED);
-            try (var stream = new DeflaterOutputStream(compressed, deflater, 64 << 10)) {
-                stream.write(record);
-            } finally {
-                deflater.end();
-            }
-            return compressed.toByteArray();
-        }
-
         @Override
         byte[] decompress(byte[] payload, int maxBytes) throws IOException {
             try (var inflated = new InflaterInputStream(new ByteArrayInputStream(payload))) {
@@ -47,16 +28,6 @@ enum BackupFormat {
 
     /** A partition has any number of segments. A record is stored as its length, followed by an LZ4 block. */
     SEGMENTED(5, "AITTABK3") {
-        @Override
-        byte[] compress(byte[] record) {
-            var lz4 = LZ4Factory.fastestInstance().fastCompressor();
-            byte[] payload = ByteBuffer.allocate(Integer.BYTES + lz4.maxCompressedLength(record.length))
-                    .putInt(record.length)
-                    .array();
-            int length = lz4.compress(record, 0, record.length, payload, Integer.BYTES);
-            return Arrays.copyOf(payload, Integer.BYTES + length);
-        }
-
         @Override
         byte[] decompress(byte[] payload, int maxBytes) throws IOException {
             int length = payload.length < Integer.BYTES
@@ -78,6 +49,8 @@ enum BackupFormat {
         }
     };
 
+    static final BackupFormat WRITTEN = SEGMENTED;
+
     static final int MAGIC_BYTES = 8;
 
     private final int number;
@@ -86,10 +59,6 @@ enum BackupFormat {
     BackupFormat(int number, String magic) {
         this.number = number;
         this.magic = magic;
-    }
-
-    static BackupFormat ofCluster(int clusterVersion) {
-        return Feature.BACKUP_SEGMENTS.isEnabledAt(clusterVersion) ? SEGMENTED : SINGLE_FILE;
     }
 
     /** Empty if this release does not know the format. */
@@ -114,7 +83,15 @@ enum BackupFormat {
         return magic.getBytes(StandardCharsets.US_ASCII);
     }
 
-    abstract byte[] compress(byte[] record) throws IOException;
+    /** Returns the payload of a record in the format {@link #WRITTEN}. */
+    static byte[] compress(byte[] record) {
+        var lz4 = LZ4Factory.fastestInstance().fastCompressor();
+        byte[] payload = ByteBuffer.allocate(Integer.BYTES + lz4.maxCompressedLength(record.length))
+                .putInt(record.length)
+                .array();
+        int length = lz4.compress(record, 0, record.length, payload, Integer.BYTES);
+        return Arrays.copyOf(payload, Integer.BYTES + length);
+    }
 
     /** @throws IOException if the payload is invalid, or its record is larger than {@code maxBytes} */
     abstract byte[] decompress(byte[] payload, int maxBytes) throws IOException;

@@ -43,8 +43,8 @@ public final class BackupRepository implements Closeable {
      * A run that has begun, with what is needed to resume it.
      *
      * @param tables the definitions of the tables to back up, without files
-     * @param format the format of the files, which a resumed run keeps. Release 0.1.0 does not store it, so null is
-     *     read as that release's format
+     * @param format the format of the files. Release 0.1.0 does not store it, so null is read as that release's
+     *     format
      */
     record Begun(
             String directory,
@@ -184,10 +184,10 @@ public final class BackupRepository implements Closeable {
     }
 
     void begin(Begun begun) throws IOException {
-        ChecksummedJson.create(storage, begun.directory() + BEGUN, begun.format(), begun);
+        ChecksummedJson.create(storage, begun.directory() + BEGUN, begun);
     }
 
-    /** Returns the unfinished run that began last; empty if none can be resumed. */
+    /** Returns the unfinished run that began last; empty if there is none, or if its format is no longer written. */
     Optional<Begun> resumable(Catalog catalog) throws IOException {
         Begun last = null;
         for (String directory : catalog.unfinished()) {
@@ -196,7 +196,7 @@ public final class BackupRepository implements Closeable {
                 last = last == null || begun.startedMillis() > last.startedMillis() ? begun : last;
             }
         }
-        return Optional.ofNullable(last);
+        return Optional.ofNullable(last).filter(begun -> begun.format() == BackupFormat.WRITTEN);
     }
 
     /**
@@ -204,12 +204,12 @@ public final class BackupRepository implements Closeable {
      *
      * @throws BackupException if another run has completed first
      */
-    void complete(Manifest manifest, BackupFormat format) throws IOException {
+    void complete(Manifest manifest) throws IOException {
         // A free manifest name is no proof that no other run has completed. If this run was very slow, retention may
         // have deleted the other run's manifest already.
         checkNotOvertaken(manifest.number());
         // If the storage's response was lost, the retried request finds the manifest that this run has written.
-        if (!ChecksummedJson.create(storage, manifestName(manifest.number()), format, manifest)
+        if (!ChecksummedJson.create(storage, manifestName(manifest.number()), manifest)
                 && !manifest(manifest.number()).equals(manifest)) {
             throw overtaken();
         }

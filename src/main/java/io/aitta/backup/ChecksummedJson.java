@@ -68,10 +68,10 @@ final class ChecksummedJson {
     private ChecksummedJson() {}
 
     /** Returns false, and changes nothing, if the file exists. */
-    static boolean create(BackupStorage storage, String name, BackupFormat format, Object content) throws IOException {
+    static boolean create(BackupStorage storage, String name, Object content) throws IOException {
         JsonNode tree = MAPPER.valueToTree(content);
         var whole = MAPPER.createObjectNode();
-        whole.put("format", format.number());
+        whole.put("format", BackupFormat.WRITTEN.number());
         whole.put("crc32c", checksum(tree));
         whole.set("content", tree);
         try (var upload = storage.create(name)) {

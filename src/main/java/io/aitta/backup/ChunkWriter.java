@@ -13,22 +13,20 @@ final class ChunkWriter implements AutoCloseable {
     static final int HEADER_BYTES = 2 * Integer.BYTES;
 
     private final BackupStorage.Upload out;
-    private final BackupFormat format;
     private boolean isEmpty = true;
 
-    ChunkWriter(BackupStorage storage, String name, BackupFormat format) throws IOException {
+    ChunkWriter(BackupStorage storage, String name) throws IOException {
         this.out = storage.create(name);
-        this.format = format;
     }
 
     /** Returns the number of bytes by which the file has grown. */
     int write(BackupRecord record) throws IOException {
         int magicBytes = isEmpty ? BackupFormat.MAGIC_BYTES : 0;
         if (isEmpty) {
-            out.write(format.magic());
+            out.write(BackupFormat.WRITTEN.magic());
             isEmpty = false;
         }
-        byte[] payload = format.compress(record.toByteArray());
+        byte[] payload = BackupFormat.compress(record.toByteArray());
         var crc = new CRC32C();
         crc.update(payload);
         out.write(ByteBuffer.allocate(HEADER_BYTES)

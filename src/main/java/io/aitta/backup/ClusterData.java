@@ -23,8 +23,8 @@ public record ClusterData(List<User> users, List<StoredScript> scripts) {
     }
 
     /** Writes the file into a backup's directory. If the file exists, because the backup was resumed, it is kept. */
-    void writeTo(BackupStorage storage, String directory, BackupFormat format) throws IOException {
-        ChecksummedJson.create(storage, directory + FILE, format, this);
+    void writeTo(BackupStorage storage, String directory) throws IOException {
+        ChecksummedJson.create(storage, directory + FILE, this);
     }
 
     /**

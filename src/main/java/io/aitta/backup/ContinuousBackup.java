@@ -10,7 +10,6 @@ import io.aitta.backup.Manifest.Scope;
 import io.aitta.client.AittaException;
 import io.aitta.common.Backoff;
 import io.aitta.common.Exceptions;
-import io.aitta.common.Feature;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
 import java.io.IOException;
@@ -178,15 +177,9 @@ public final class ContinuousBackup implements AutoCloseable {
         }
     }
 
-    /**
-     * Rejects a backup that could never succeed, for example because the cluster version is too old, or the location
-     * belongs to another cluster.
-     */
+    /** Rejects a backup that could never succeed, for example because the location belongs to another cluster. */
     void check() throws IOException {
         var topology = source.topology();
-        if (!Feature.CONTINUOUS_BACKUP.isEnabledAt(topology.getClusterVersion())) {
-            throw new BackupException(Feature.CONTINUOUS_BACKUP.notEnabled("--follow"));
-        }
         var catalog = repository.catalog();
         catalog.manifests().forEach(backup -> repository.checkCluster(backup.clusterId(), topology.getClusterId()));
         // Require the table to exist only before the first backup. If it is dropped later, it may be created again.

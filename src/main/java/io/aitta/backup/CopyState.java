@@ -87,7 +87,7 @@ final class CopyState {
     /**
      * The request for the next segment: the missing changes if there are any, and otherwise the next rows.
      *
-     * @param maxBytes the size limit of the segment; 0 for no limit
+     * @param maxBytes the size limit of the segment
      */
     ReadPartitionRequest nextRequest(long maxBytes) {
         var request = wholePartition().toBuilder().setMaxBytes(maxBytes);

@@ -15,7 +15,7 @@ public final class EventFrames {
     private EventFrames() {}
 
     public static byte[] encode(BackupEvents events) throws IOException {
-        byte[] payload = BackupFormat.SEGMENTED.compress(events.toByteArray());
+        byte[] payload = BackupFormat.compress(events.toByteArray());
         return ByteBuffer.allocate(Integer.BYTES + payload.length)
                 .putInt(payload.length)
                 .put(payload)

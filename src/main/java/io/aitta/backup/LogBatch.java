@@ -131,7 +131,7 @@ public final class LogBatch {
 
     /** @param body the frames of the header's streams, in their order */
     static LogBatch of(Header header, byte[] body) throws IOException {
-        return new LogBatch(header, BackupFormat.SEGMENTED.compress(ChecksummedJson.encode(header)), body);
+        return new LogBatch(header, BackupFormat.compress(ChecksummedJson.encode(header)), body);
     }
 
     /**

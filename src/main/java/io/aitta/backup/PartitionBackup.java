@@ -194,7 +194,7 @@ final class PartitionBackup {
             var discarded = state.add(summary);
             if (!state.isComplete()) {
                 // Store the summary, so that a resumed run need not read the segment again.
-                ChecksummedJson.create(storage, name(number) + SUMMARY, begun.format(), summary);
+                ChecksummedJson.create(storage, name(number) + SUMMARY, summary);
             }
             if (!discarded.isEmpty() && restarts++ < MAX_RESTARTS) {
                 progress.warn(describe() + " starts again, because the binlog no longer has the changes since its"
@@ -204,9 +204,7 @@ final class PartitionBackup {
         }
 
         private ReadPartitionRequest nextRequest() {
-            return restarts >= MAX_RESTARTS
-                    ? state.wholePartition()
-                    : state.nextRequest(begun.format() == BackupFormat.SEGMENTED ? segmentBytes : 0);
+            return restarts >= MAX_RESTARTS ? state.wholePartition() : state.nextRequest(segmentBytes);
         }
 
         private void checkExist(List<Segment> segments) throws IOException {
@@ -241,7 +239,7 @@ final class PartitionBackup {
 
         private void write(ReadPartitionRequest request, String file) throws IOException {
             try (var reading = source.read(table, request);
-                    var writer = new ChunkWriter(storage, file, begun.format())) {
+                    var writer = new ChunkWriter(storage, file)) {
                 BackupBegin begin = null;
                 while (true) {
                     BackupRecord record = reading.next(timeout.silence());

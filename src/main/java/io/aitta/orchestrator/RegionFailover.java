@@ -80,7 +80,7 @@ public record RegionFailover(
     public CompletionStage<Outcome> run(FailOverRequest request) {
         Topology known = topology.get();
         Set<NodeId> survivors = nodes(known, node -> calls.isReachable(node.id()) && !node.hasLostDisk());
-        Optional<Outcome> early = RegionRules.invalidField(known, request)
+        Optional<Outcome> early = RegionRules.invalidField(request)
                 .<Outcome>map(Outcome.Rejected::new)
                 .or(() -> forAnotherCluster(request, known))
                 .or(() -> obstacle(request, known, survivors));

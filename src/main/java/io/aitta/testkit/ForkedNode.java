@@ -167,7 +167,7 @@ public class ForkedNode {
     }
 
     /** The options of {@code aitta serve} that set the node's ports, each as {@code --name-port=NUMBER}. */
-    protected List<String> portOptions() {
+    private List<String> portOptions() {
         return ports.asOptions();
     }
 

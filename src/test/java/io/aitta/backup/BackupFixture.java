@@ -57,8 +57,6 @@ public abstract class BackupFixture extends SingleNodeFixture {
         volatile Consumer<ReadPartitionRequest> beforeRead = request -> {};
 
         volatile Runnable beforeTopology = () -> {};
-        /** The version that the cluster seems to have; 0 for the real one. */
-        volatile int clusterVersion;
         /** Whether all data is sent instead of changes, as by a node that no longer keeps these. */
         volatile boolean hasTrimmedChanges;
         /** The same for one table; empty for none. */
@@ -94,11 +92,7 @@ public abstract class BackupFixture extends SingleNodeFixture {
                     .filter(table -> !table.getName().equals("default"))
                     .map(table -> table.toBuilder().setReplicas(replicas).build())
                     .toList();
-            return topology.toBuilder()
-                    .clearTables()
-                    .addAllTables(tables)
-                    .setClusterVersion(clusterVersion == 0 ? topology.getClusterVersion() : clusterVersion)
-                    .build();
+            return topology.toBuilder().clearTables().addAllTables(tables).build();
         }
 
         @Override

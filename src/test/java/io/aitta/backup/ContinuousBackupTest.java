@@ -556,10 +556,7 @@ class ContinuousBackupTest extends BackupFixture {
     void aBackupThatCanNeverSucceedIsRejectedAtOnce() throws IOException {
         shell.runLine("backup show " + root).fails(1, "shows the other backups\n");
         shell.runLine("backup create " + root + " --follow -t nope").fails(3, "'aitta table list' shows all\n");
-        source.clusterVersion = 1;
         restart(source);
-        assertThatThrownBy(backup::run).hasMessageContaining("--follow needs cluster version 2");
-        source.clusterVersion = 0;
         ship();
         shell.runLine("backup create " + root + " --follow -t t").fails(3, "give the same, or another location\n");
     }

@@ -32,7 +32,7 @@ class RetentionTest {
                 .toList();
         var table = new TableBackup("t", 1, true, 1, Map.of(), TableOptions.getDefaultInstance(), files);
         newest = new Manifest(number, beginRun(number), "cluster", 0, 0, scope, List.of(table));
-        BackupRepository.in(root).complete(newest, BackupFormat.SEGMENTED);
+        BackupRepository.in(root).complete(newest);
     }
 
     private String beginRun(int number) throws IOException {

@@ -272,10 +272,10 @@ class S3BackupTest extends BackupFixture {
         environment.put(
                 "AWS_ENDPOINT_URL", "http://127.0.0.1:" + server.getAddress().getPort());
         try (var storage = S3Storage.open(url, environment)) {
-            assertThat(ChecksummedJson.create(storage, "file", BackupFormat.SEGMENTED, "first"))
+            assertThat(ChecksummedJson.create(storage, "file", "first"))
                     .isTrue();
             assertThat(exists).isTrue();
-            assertThat(ChecksummedJson.create(storage, "file", BackupFormat.SEGMENTED, "second"))
+            assertThat(ChecksummedJson.create(storage, "file", "second"))
                     .isFalse();
         } finally {
             server.stop(0);
@@ -299,11 +299,11 @@ class S3BackupTest extends BackupFixture {
         environment.put(
                 "AWS_ENDPOINT_URL", "http://127.0.0.1:" + server.getAddress().getPort());
         try (var storage = S3Storage.open(url, environment)) {
-            assertThatThrownBy(() -> ChecksummedJson.create(storage, "file", BackupFormat.SEGMENTED, "first"))
+            assertThatThrownBy(() -> ChecksummedJson.create(storage, "file", "first"))
                     .isInstanceOf(BackupException.class)
                     .hasMessageContaining("HTTP 409");
             exists.set(true);
-            assertThat(ChecksummedJson.create(storage, "file", BackupFormat.SEGMENTED, "second"))
+            assertThat(ChecksummedJson.create(storage, "file", "second"))
                     .isFalse();
         } finally {
             server.stop(0);

@@ -305,24 +305,6 @@ class SegmentedBackupTest extends BackupFixture {
                 .containsExactly("'" + lost + "' is missing");
     }
 
-    @Test
-    void untilTheUpgradeIsFinalizedBackupsHaveTheFormatOfTheFirstRelease() throws IOException {
-        write(new Random(7), 2 * KEYS);
-        source.clusterVersion = 1;
-        backUp(source, SMALL_SEGMENT_BYTES);
-        assertThat(requests)
-                .containsExactly(ReadPartitionRequest.newBuilder().setTable("t").build());
-        assertThat(root.resolve("000001.json")).content().contains("\"format\" : 4");
-        assertThat(segmentFiles().get(0)).hasFileName("00000.records");
-        assertThat(Files.readAllBytes(segmentFiles().get(0))).startsWith(BackupFormat.SINGLE_FILE.magic());
-
-        source.clusterVersion = 0;
-        write(new Random(8), 10);
-        assertThat(backUp(source, SMALL_SEGMENT_BYTES).holdsAllData()).isFalse();
-        assertThat(root.resolve("000002.json")).content().contains("\"format\" : 5");
-        assertThat(restored(temporary)).isEqualTo(redis.content());
-    }
-
     @ParameterizedTest
     @ValueSource(strings = {"00", "0003", "000161", "000461"})
     void aCursorThatIsNotARowOfABackupIsRejected(String hex) {

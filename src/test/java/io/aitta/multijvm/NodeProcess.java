@@ -66,14 +66,6 @@ final class NodeProcess extends ForkedNode {
         previousJar = jar;
     }
 
-    /** Release 0.1.0 rejects the option for the Sentinel port. */
-    @Override
-    protected List<String> portOptions() {
-        return super.portOptions().stream()
-                .filter(option -> previousJar.isEmpty() || !option.startsWith("--sentinel-port="))
-                .toList();
-    }
-
     // Overridden only to be visible in this package.
     @Override
     protected void changePorts() {

@@ -23,6 +23,14 @@ class TopologyViewTest {
     }
 
     @Test
+    void aTopologyOfVersionOneIsReportedWithAdviceAndNotUsed() {
+        view.offer(at(1, "c").toBuilder().setClusterVersion(1).build());
+        assertThat(view.current()).isSameAs(Topology.EMPTY);
+        assertThat(view.whenUnsupported().toCompletableFuture().getNow(""))
+                .contains("too new for the cluster", "with release 0.2.0 first", "'aitta upgrade finalize'");
+    }
+
+    @Test
     void aConsumerSeesThePresentTopologyAndThenNewerOnesUntilItCloses() throws Exception {
         var subscription = view.subscribe(topology -> seen.add(topology.epoch().value()));
         view.offer(at(1, "c"));

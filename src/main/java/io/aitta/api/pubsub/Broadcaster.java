@@ -217,7 +217,7 @@ public final class Broadcaster {
     }
 
     /**
-     * Sends a query to all nodes. The caller must check that {@code Feature.REDIS_QUERIES} is enabled.
+     * Sends a query to all nodes.
      *
      * @return the responses, in no particular order. Never fails: nodes that do not respond are left out
      */

@@ -220,7 +220,7 @@ final class TransactionCommands {
                 var command = commands.get(i);
                 if (command.command.name().equals("time")) {
                     table = table != null ? table : TimeCommand.tableOf(exec).orElse(null);
-                    if (table != null && TimeCommand.isEnabledIn(table, exec)) {
+                    if (table != null) {
                         parts.set(i, TimeCommand.in(table, exec));
                     }
                 }

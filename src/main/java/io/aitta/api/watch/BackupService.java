@@ -5,7 +5,6 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.scripts.ScriptRegistry;
-import io.aitta.common.Feature;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -46,8 +45,8 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
                             + "; there is no " + Integer.toUnsignedString(request.getPartition()));
         }
         var id = table.id(request.getPartition());
-        checkSegmentFields(request, table.clusterVersion());
-        checkExportFields(request, table.clusterVersion());
+        checkCursor(request);
+        checkKey(request);
         return Source.unfoldResourceAsync(
                 () -> CompletableFuture.completedFuture(
                         new PartitionReader(partitions, id, request, call.remainingNanos())),
@@ -58,29 +57,17 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
                 });
     }
 
-    private static void checkSegmentFields(ReadPartitionRequest request, int clusterVersion) {
+    private static void checkCursor(ReadPartitionRequest request) {
         var cursor = request.getCursor();
-        boolean isSegment = request.getMaxBytes() != 0 || request.getUntilIndex() != 0 || !cursor.isEmpty();
-        if (isSegment && !Feature.BACKUP_SEGMENTS.isEnabledAt(clusterVersion)) {
-            throw ApiException.of(
-                    ErrorReason.UPGRADE_NOT_FINALIZED,
-                    Feature.BACKUP_SEGMENTS.notEnabled("reading a partition in several streams"));
-        }
         if (!cursor.isEmpty() && (request.hasAfter() || !isRowOfBackup(cursor.toByteArray()))) {
             throw ApiException.inField(
                     ErrorReason.BAD_CURSOR, "cursor", "give the cursor of an earlier stream's end, and no `after`");
         }
     }
 
-    private static void checkExportFields(ReadPartitionRequest request, int clusterVersion) {
-        boolean hasKey = !request.getKey().isEmpty();
-        if (hasKey && request.hasAfter()) {
+    private static void checkKey(ReadPartitionRequest request) {
+        if (!request.getKey().isEmpty() && request.hasAfter()) {
             throw ApiException.inField(ErrorReason.MALFORMED_REQUEST, "key", "give either `key` or `after`");
-        }
-        if ((hasKey || request.getWithCommands()) && !Feature.EXPORT_TO_REDIS.isEnabledAt(clusterVersion)) {
-            throw ApiException.of(
-                    ErrorReason.UPGRADE_NOT_FINALIZED,
-                    Feature.EXPORT_TO_REDIS.notEnabled("reading a partition with `key` or `with_commands`"));
         }
     }
 

@@ -2,7 +2,6 @@ package io.aitta.topology.balancer;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PlannedMove;
@@ -27,12 +26,10 @@ final class PlanNodes {
     private final int[] carried;
     private final DiskCapacity capacity;
     private final DiskBudget budget;
-    private final boolean promotesInPlace;
     private boolean hasLackedSpace;
 
     PlanNodes(Topology topology, Planner.Conditions conditions) {
         infos = List.copyOf(topology.nodes());
-        promotesInPlace = Feature.REGIONS.isEnabledAt(topology.clusterVersion());
         capacity = conditions.capacity();
         budget = new DiskBudget(capacity, topology);
         int count = infos.size();
@@ -75,14 +72,6 @@ final class PlanNodes {
 
     String zoneName(int node) {
         return infos.get(node).zone();
-    }
-
-    /**
-     * Whether the cluster version allows a move to promote an existing learner, which keeps its data. If not, the
-     * learner is removed first, and the new voter on the same node needs a snapshot transfer.
-     */
-    boolean promotesInPlace() {
-        return promotesInPlace;
     }
 
     int weight(int node) {
@@ -130,7 +119,7 @@ final class PlanNodes {
 
     /** Whether the node has the disk space for a replica of the partition, after all moves that are planned so far. */
     boolean hasSpaceFor(ProjectedPartition projected, int node) {
-        boolean fits = projected.learners().contains(node) && promotesInPlace
+        boolean fits = projected.learners().contains(node)
                 ? !isDiskFull(node)
                 : budget.fits(projected.id(), id(node));
         hasLackedSpace |= !fits;

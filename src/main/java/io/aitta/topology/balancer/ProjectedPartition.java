@@ -81,7 +81,7 @@ record ProjectedPartition(
 
     /** Whether the node has a learner that can become a voter, and that the table does not need as a learner. */
     boolean hasSpareLearnerOn(int node) {
-        return nodes.promotesInPlace() && learners.contains(node) && isSurplus(node);
+        return learners.contains(node) && isSurplus(node);
     }
 
     PartitionId id() {

@@ -24,9 +24,8 @@ import java.util.function.IntPredicate;
  * <p>A voter is placed outside the table's voter zones only if no node in these zones can take it, and is moved back as
  * soon as such a node can.
  *
- * <p>A learner that the table wants is promoted to a voter only if there is no other node for the voter. Before cluster
- * version 2, such a learner is removed first instead of being promoted in place. Voters always have priority over
- * learners, because otherwise the removed learner would be added again immediately.
+ * <p>A learner that the table wants is promoted to a voter only if there is no other node for the voter. Voters always
+ * have priority over learners, because otherwise a removed learner would be added again immediately.
  *
  * <p>{@code _meta} should have an odd number of voters, because an even number raises the quorum without adding fault
  * tolerance. So voters are added in pairs if there are nodes for both, and one is removed if their number is even,
@@ -64,7 +63,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
      * learner.
      */
     PlannedMove inPlace(ProjectedPartition projected, PlannedMove move) {
-        if (!nodes.promotesInPlace() || move.to().isEmpty() || move.role() != Role.VOTER) {
+        if (move.to().isEmpty() || move.role() != Role.VOTER) {
             return move;
         }
         int to = nodes.position(move.to().get());
@@ -198,7 +197,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
     }
 
     private boolean isPromotable(ProjectedPartition projected, int node) {
-        return nodes.promotesInPlace() && projected.learners().contains(node) && !nodes.isDiskFull(node);
+        return projected.learners().contains(node) && !nodes.isDiskFull(node);
     }
 
     /**

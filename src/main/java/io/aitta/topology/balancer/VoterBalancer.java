@@ -100,8 +100,6 @@ final class VoterBalancer {
         MoveCause cause = shares.hasZonesRight(partition) && projected.isInVoterZones(from)
                 ? MOVE_CAUSE_BALANCE
                 : MOVE_CAUSE_ZONE;
-        return projected.learners().contains(to) && !nodes.promotesInPlace()
-                ? PlannedMove.remove(projected.id(), nodes.id(to), cause)
-                : PlannedMove.replace(projected.id(), nodes.id(from), nodes.id(to), cause);
+        return PlannedMove.replace(projected.id(), nodes.id(from), nodes.id(to), cause);
     }
 }

@@ -1,6 +1,5 @@
 package io.aitta.topology.rules;
 
-import io.aitta.common.Feature;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.topology.Topology;
@@ -29,9 +28,6 @@ final class BackupRules {
     }
 
     private static TopologyBuilder record(Topology topology, RecordBackupRequest backup, ByAdmin now) {
-        if (backup.getContinuous()) {
-            Validation.requireFeature(topology, Feature.CONTINUOUS_BACKUP, "continuous");
-        }
         String location = backup.getLocation();
         Validation.rejectField(
                 location.isEmpty()

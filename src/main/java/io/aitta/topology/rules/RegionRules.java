@@ -1,6 +1,5 @@
 package io.aitta.topology.rules;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
@@ -43,7 +42,6 @@ public final class RegionRules {
 
     private static TopologyBuilder place(Topology topology, SetPlacementRequest set, ByAdmin now) {
         checkFields(set);
-        Validation.requireFeature(topology, Feature.REGIONS, "SetPlacement");
         Stream.concat(set.getVoterZonesList().stream(), set.getPrimaryZonesList().stream())
                 .forEach(zone -> Validation.requireZone(topology, zone));
         Collection<TableInfo> tables =
@@ -179,7 +177,6 @@ public final class RegionRules {
     private static TopologyBuilder move(Topology topology, MoveToRegionRequest move, ByAdmin now) {
         String region = move.getRegion();
         checkRegion(region);
-        Validation.requireFeature(topology, Feature.REGIONS, "MoveToRegion");
         Validation.requireZone(topology, region);
         var next = topology.toBuilder();
         for (TableInfo table : topology.tables()) {
@@ -237,11 +234,8 @@ public final class RegionRules {
 
     // ---- failing over -------------------------------------------------------------------------------------------
 
-    /**
-     * Checks the fields of a failover request, and that the cluster version allows failovers. Returns the rejection;
-     * empty if the request is valid.
-     */
-    public static Optional<Rejection> invalidField(Topology topology, FailOverRequest request) {
+    /** Checks the fields of a failover request. Returns the rejection; empty if the request is valid. */
+    public static Optional<Rejection> invalidField(FailOverRequest request) {
         return rejectionOf(() -> {
             checkRegion(request.getRegion());
             Validation.rejectField(
@@ -254,7 +248,6 @@ public final class RegionRules {
                     ErrorReason.BAD_OPTION,
                     "cluster_id",
                     "name the cluster to replace; a dry run returns its id");
-            Validation.requireFeature(topology, Feature.REGIONS, "FailOver");
         });
     }
 

@@ -3,7 +3,6 @@ package io.aitta.topology.rules;
 import static io.aitta.topology.rules.Descriptions.count;
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
@@ -76,7 +75,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it needs a single-partition table, because a split drops the index");
-        checkOptions(topology, create.getOptions());
+        checkOptions(create.getOptions());
         Validation.rejectIf(
                 topology.table(name).isPresent(),
                 ErrorReason.TABLE_EXISTS,
@@ -151,7 +150,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it is fixed when a table is created; export the keys into a new table");
-        checkOptions(topology, alter.getOptions());
+        checkOptions(alter.getOptions());
         TableInfo table = Validation.table(topology, alter.getName());
         TableInfo altered = table.withOptions(alter.getOptions());
         var next = topology.toBuilder();
@@ -168,15 +167,12 @@ final class TableRules {
      * Validates table options. The upper limit of {@code max_value_bytes} is a node setting, so it is not checked here,
      * but by the node that receives the request.
      */
-    private static void checkOptions(Topology topology, TableOptions options) {
+    private static void checkOptions(TableOptions options) {
         Validation.rejectField(
                 !options.getKeyspaceEvents().matches("[Ag$lshzxeKEtmdna]{0,64}"),
                 ErrorReason.BAD_OPTION,
                 "options.keyspace_events",
                 "invalid event class character; use 'Ag$lshzxeKEtmdna'");
-        if (options.getKeyspaceEvents().contains("a")) {
-            Validation.requireFeature(topology, Feature.REDIS_8, "options.keyspace_events");
-        }
         Validation.rejectField(
                 options.getDefaultTimeToLiveMillis() < 0,
                 ErrorReason.BAD_OPTION,
@@ -271,12 +267,6 @@ final class TableRules {
 
     static void checkNodesForLearners(Topology topology, String zone, int count) {
         Validation.requireZone(topology, zone);
-        Validation.rejectIf(
-                !Feature.REGIONS.isEnabledAt(topology.clusterVersion())
-                        && topology.nodes().stream()
-                                .noneMatch(node -> node.zone().equals(zone)),
-                ErrorReason.UPGRADE_NOT_FINALIZED,
-                Feature.REGIONS.notEnabled("the name of a region in place of a zone"));
         long usableNodes = topology.nodes().stream()
                 .filter(NodeInfo::takesReplicas)
                 .filter(node -> Zones.covers(zone, node.zone()))

@@ -10,7 +10,6 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.PartitionStream;
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
@@ -222,9 +221,6 @@ public final class RedisExporter {
 
     private ExportState start(Mode mode) {
         var topology = topology();
-        if (!Feature.EXPORT_TO_REDIS.isEnabledAt(topology.getClusterVersion())) {
-            throw new TransferFailure(Feature.EXPORT_TO_REDIS.notEnabled("an export to Redis"));
-        }
         long epoch = topology.getTablesList().stream()
                 .filter(one -> one.getName().equals(table))
                 .findAny()

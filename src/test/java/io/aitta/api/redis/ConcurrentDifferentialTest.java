@@ -6,6 +6,8 @@ import io.aitta.api.Eventually;
 import io.aitta.api.FakeTopology;
 import io.aitta.history.Linearizability.Result;
 import io.aitta.history.RedisWorkload;
+import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.security.PortSecurity;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -73,12 +75,20 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
         assertThat(workload.transactions(false)).as("aborts").isPositive();
     }
 
-    /** Until cluster version 2, WATCH compares only versions, as in release 0.1.0. */
+    /** The planted bug: WATCH compares only versions, so it misses a key that was created and removed again. */
     @Test
     void theCheckerFindsAJobThatIsTakenTwice() throws Exception {
-        var topology = FakeTopology.of(1, "default", 1).toBuilder().setClusterVersion(1);
-        try (var open = new OpenRedisServer(topology.build(), PortSecurity.NONE, 10);
+        try (var open = new OpenRedisServer(FakeTopology.of(1, "default", 1), PortSecurity.NONE, 10);
                 var workload = new RedisWorkload(number -> open.client())) {
+            open.partitions.onWrite = (partition, operation) -> {
+                if (operation.getRedis().getWatchedList().stream().noneMatch(WatchedKey::hasRevision)) {
+                    return null;
+                }
+                var lax = operation.toBuilder();
+                lax.getRedisBuilder().getWatchedBuilderList().forEach(WatchedKey.Builder::clearRevision);
+                return open.partitions.write(
+                        partition, lax.build().toByteArray(), Acknowledgement.QUORUM, Long.MAX_VALUE);
+            };
             workload.call(0, List.of("WATCH", "{t}jobs"));
             workload.call(1, List.of("ZADD", "{t}jobs", "7", "7"));
             workload.call(0, List.of("ZRANGE", "{t}jobs", "0", "-1"));

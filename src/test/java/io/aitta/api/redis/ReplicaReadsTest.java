@@ -55,11 +55,4 @@ class ReplicaReadsTest {
         assertThat(client.call("WAIT", "5", "0")).asString().startsWith("-ERR only " + guaranteed + " of 5 replicas");
         expect(send(client, "MULTI", "WAIT 5 0", "EXEC"), "OK", "QUEUED", "[" + guaranteed + "]");
     }
-
-    @Test
-    void waitSendsNoQueryBeforeTheUpgradeIsFinalized() {
-        var next = open.topology.current().toBuilder().setEpoch(5).setClusterVersion(1);
-        open.topology.publish(next.build());
-        assertThat(client.call("WAIT", "5", "0")).isEqualTo(client.call("WAIT", "0", "0"));
-    }
 }

@@ -22,7 +22,7 @@ class WatchAndTimeTest extends RedisNodeFixture {
 
     @BeforeAll
     static void open() {
-        open = new OpenRedisServer(topology(Release.CURRENT.maxVersion()), PortSecurity.NONE, 10);
+        open = new OpenRedisServer(topology(), PortSecurity.NONE, 10);
     }
 
     @AfterAll
@@ -30,9 +30,9 @@ class WatchAndTimeTest extends RedisNodeFixture {
         open.close();
     }
 
-    private static Topology topology(int clusterVersion) {
+    private static Topology topology() {
         return FakeTopology.of(++epoch, "default", 1).toBuilder()
-                .setClusterVersion(clusterVersion)
+                .setClusterVersion(Release.CURRENT.maxVersion())
                 .build();
     }
 
@@ -64,15 +64,13 @@ class WatchAndTimeTest extends RedisNodeFixture {
     }
 
     @Test
-    void timeComesFromThePartitionExceptAfterReadonlyOrBeforeFinalization() {
+    void timeComesFromThePartitionExceptAfterReadonly() {
         try (var redis = open.client()) {
-            open.topology.publish(topology(1));
+            redis.call("READONLY");
             open.partitions.writes.clear();
             var ofTheNode = new ArrayList<Long>();
             send(redis, "TIME", "TIME", "TIME");
             Stream.generate(redis::reply).limit(3).forEach(time -> ofTheNode.add(micros(time)));
-            open.topology.publish(topology(Release.CURRENT.maxVersion()));
-            redis.call("READONLY");
             ofTheNode.add(micros(redis.call("TIME")));
             assertThat(ofTheNode).isSorted().doesNotHaveDuplicates();
             assertThat(open.partitions.writes).isEmpty();
@@ -103,7 +101,7 @@ class WatchAndTimeTest extends RedisNodeFixture {
     void aTransactionAbortsIfItsTableWasDroppedAndCreatedAgain() {
         try (var redis = open.client()) {
             redis.call("WATCH", "missing");
-            var recreated = topology(Release.CURRENT.maxVersion()).toBuilder();
+            var recreated = topology().toBuilder();
             recreated.getTablesBuilder(0).setCreatedEpoch(epoch);
             open.topology.publish(recreated.build());
 

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.common.Release;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.Moves;
@@ -42,7 +41,6 @@ final class PlanWorld {
     private final Set<NodeId> lost = new TreeSet<>();
     private final Map<NodeId, Long> space = new HashMap<>();
     private Moves moves = Moves.NONE;
-    private int clusterVersion = Release.CURRENT.minVersion();
     final List<PlannedMove> done = new ArrayList<>();
 
     static NodeId id(String name) {
@@ -139,9 +137,8 @@ final class PlanWorld {
         return change(table, before -> before.withBalanceDue(true));
     }
 
-    /** Gives the cluster the version with regions, and a table its zones. */
+    /** Gives a table its zones. */
     PlanWorld zones(String table, List<String> ofVoters, List<String> ofPrimaries) {
-        clusterVersion = Release.CURRENT.maxVersion();
         return change(table, before -> before.withZones(ofVoters, ofPrimaries));
     }
 
@@ -167,10 +164,7 @@ final class PlanWorld {
     Topology topology() {
         var all = new LinkedHashMap<TableInfo, List<PartitionInfo>>();
         tables.forEach((name, table) -> all.put(table, partitions.get(name)));
-        var topology = new Topology(new Epoch(9), "test", nodes.values(), all, moves, List.of());
-        return topology.clusterVersion() == clusterVersion
-                ? topology
-                : topology.toBuilder().setClusterVersion(clusterVersion).preview();
+        return new Topology(new Epoch(9), "test", nodes.values(), all, moves, List.of());
     }
 
     Planner.Conditions conditions() {

@@ -12,7 +12,6 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.SetPlacementRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Membership;
@@ -34,7 +33,6 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -99,18 +97,6 @@ class RegionRulesTest {
                 place("east", Map.of()).toBuilder().addPrimaryZones("east.b").build());
         assertThat(cluster.rejected(AdminRequests.preferPrimary("t", 0, E1)).message())
                 .contains("such as e2");
-    }
-
-    @Test
-    void regionsWaitForTheUpgradeToBeFinalized() {
-        Topology old = cluster.topology().toBuilder().setClusterVersion(1).preview();
-        var failover = FailOverRequest.newBuilder().setRegion("west").setDryRun(true);
-        assertThat(Stream.of(
-                        AdminRules.invalidField(old, place("east", Map.of())),
-                        AdminRules.invalidField(old, moveToRegion("west")),
-                        RegionRules.invalidField(old, failover.build())))
-                .allSatisfy(rejection ->
-                        assertThat(rejection.map(Rejection::reason)).contains(ErrorReason.UPGRADE_NOT_FINALIZED));
     }
 
     // ---- moving -------------------------------------------------------------------------------------------------

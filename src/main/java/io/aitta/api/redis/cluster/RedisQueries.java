@@ -11,7 +11,6 @@ import io.aitta.api.redis.Services;
 import io.aitta.api.redis.Step;
 import io.aitta.api.redis.push.KeyspaceNotifications;
 import io.aitta.api.redis.push.PubSubCommands;
-import io.aitta.common.Feature;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
@@ -54,12 +53,6 @@ public final class RedisQueries {
         }
     }
 
-    /** Whether all nodes understand queries, which they may not during an upgrade. */
-    public static boolean areEnabled(Services services) {
-        return Feature.REDIS_QUERIES.isEnabledAt(
-                services.node().topology().current().getClusterVersion());
-    }
-
     /**
      * Whether a command should describe only the node that receives it. This applies to a table that presents itself as
      * a Redis Cluster, because cluster clients ask every node and combine the replies themselves.
@@ -69,14 +62,14 @@ public final class RedisQueries {
     }
 
     /**
-     * Plans a command that runs on all nodes, or only on this one if {@link #isPerNode} applies or queries are not
-     * enabled yet. The caller must have checked the client's permissions.
+     * Plans a command that runs on all nodes, or only on this one if {@link #isPerNode} applies. The caller must
+     * have checked the client's permissions.
      *
      * @param merge builds the reply from the responses, of which the first is that of this node
      */
     public static Plan plan(Request request, Function<List<RedisReply>, Reply> merge) {
         var query = query(request, request.from(1));
-        boolean asksPeers = areEnabled(request.services) && !isPerNode(request);
+        boolean asksPeers = !isPerNode(request);
         var memory = request.client.collected();
         return new Plan.Async(() -> {
             memory.requireOpen();

@@ -66,7 +66,7 @@ public final class WaitCommand {
     public static Plan plan(
             Request request, long wanted, long timeoutMillis, long guaranteed, LongFunction<Reply> toReply) {
         // As in Redis, WAIT does not block within a transaction.
-        if (wanted <= guaranteed || request.isQueued() || !RedisQueries.areEnabled(request.services)) {
+        if (wanted <= guaranteed || request.isQueued()) {
             return toReply.apply(guaranteed);
         }
         var wait = new WaitCommand(request, wanted, guaranteed);

@@ -8,7 +8,6 @@ import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
 import io.aitta.api.scan.SlotReader;
 import io.aitta.api.scan.TableScan;
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.RedisException;
@@ -194,8 +193,7 @@ public final class ScanCommands {
             var chosen = keys.get(ThreadLocalRandom.current().nextInt(keys.size()));
             int bucket = bucketOf(chosen);
             boolean mayHaveMore = keys.size() >= RANDOM_ROWS && bucket == bucketOf(keys.get(keys.size() - 1));
-            int clusterVersion = request.services.node().topology().current().getClusterVersion();
-            return mayHaveMore && Feature.RANDOM_SEEK.isEnabledAt(clusterVersion)
+            return mayHaveMore
                     ? reader(request, request.client.readLevel())
                             .randomKey(bucket, deadlineNanos)
                             .thenApply(sought -> sought.orElse(chosen))

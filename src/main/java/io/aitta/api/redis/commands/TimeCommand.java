@@ -5,7 +5,6 @@ import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
 import io.aitta.api.redis.Step;
-import io.aitta.common.Feature;
 import io.aitta.kv.LogClock;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Replies;
@@ -39,8 +38,7 @@ public final class TimeCommand {
 
     /**
      * Returns the table whose clock a request without keys uses, and charges the request to that table's quota. Empty
-     * if the client reads from replicas (READONLY), if its table does not exist or it may not read it, or if the
-     * cluster version does not allow this yet.
+     * if the client reads from replicas (READONLY), or if its table does not exist or it may not read it.
      */
     public static Optional<TableRoutes> tableOf(Request request) {
         var client = request.client;
@@ -50,16 +48,8 @@ public final class TimeCommand {
             return Optional.empty();
         }
         var table = request.routes().table(client.table());
-        if (!isEnabledIn(table, request)) {
-            return Optional.empty();
-        }
         request.services.permissions().takeQuota(client.table(), 1, request.byteCount);
         return Optional.of(table);
-    }
-
-    public static boolean isEnabledIn(TableRoutes table, Request request) {
-        return Feature.TIME_OF_PARTITION.isEnabledAt(
-                table.redisSettings(request.services.limits()).getClusterVersion());
     }
 
     /**

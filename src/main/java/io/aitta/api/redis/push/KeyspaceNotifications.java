@@ -94,7 +94,7 @@ public final class KeyspaceNotifications {
 
     private static CompletableFuture<Void> poll(Request request, RedisQuery query, long deadlineNanos) {
         var services = request.services;
-        return RedisQueries.run(request, query, RedisQueries.areEnabled(services), Reservation.NONE)
+        return RedisQueries.run(request, query, true, Reservation.NONE)
                 .thenCompose(responses -> {
                     if (responses.stream().allMatch(response -> response.getInteger() == 1)) {
                         return CompletableFuture.completedFuture(null);

@@ -6,8 +6,8 @@ import io.aitta.proto.record.v1.Following;
 import java.util.Optional;
 
 /**
- * The state of a partition that follows (replicates from) a Redis server or cluster: its position in the replication
- * stream of each Redis primary, or <em>source</em>. While the partition follows, expired keys read as missing but are
+ * The state of a live import ({@code import --follow}) in one partition: its position in the replication stream of
+ * each Redis primary, or <em>source</em>. While the partition follows, expired keys read as missing but are
  * not removed, as on a replica of Redis, because a change that is still on its way may extend their time to live.
  *
  * <p>The position is part of the partition's apply state. So it is replicated and changes atomically with the keys, but no

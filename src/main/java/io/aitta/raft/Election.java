@@ -119,7 +119,7 @@ final class Election {
     void onPreVote(NodeId from, PeerMessage.PreVote preVote, Ready ready, long now) {
         if (raft.isPrimary() && state.term().isOfEarlierRecoveryEpochThan(preVote.term())) {
             // A forced recovery took place while this replica was unreachable.
-            raft.becomeFollower(Optional.empty());
+            raft.becomeSecondary(Optional.empty());
         }
         if (raft.isKnownPrimary(from)) {
             // The primary is asking for votes, so it must have restarted and lost its role.
@@ -186,7 +186,7 @@ final class Election {
             supportedRival = granted ? from : null;
         }
         if (newTerm) {
-            raft.becomeFollower(Optional.empty());
+            raft.becomeSecondary(Optional.empty());
         }
         if (!raft.isPrimary() && raft.knownPrimary().isEmpty()) {
             schedule(now + (granted ? config.electionRetryNanos() : 0));
@@ -248,7 +248,7 @@ final class Election {
     }
 
     void forked(boolean isFavorite, long now) {
-        if (raft.role() != Status.Role.FOLLOWER || raft.knownPrimary().isPresent()) {
+        if (raft.role() != Status.Role.SECONDARY || raft.knownPrimary().isPresent()) {
             return;
         }
         if (isFavorite) {
@@ -425,7 +425,7 @@ final class Election {
     void onTransferNow(NodeId from, PeerMessage.TransferNow transfer, Ready ready, long now) {
         boolean fromPrimary = transfer.term().equals(state.term()) && raft.isKnownPrimary(from);
         boolean isAble = state.membership().isVoter(self) && state.voteLost().isEmpty();
-        if (fromPrimary && isAble && raft.role() == Status.Role.FOLLOWER) {
+        if (fromPrimary && isAble && raft.role() == Status.Role.SECONDARY) {
             releasePromise();
             startElection(true, ready, now);
         }

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *              an election is due                     a majority would vote         a majority voted
- *  FOLLOWER ------------------------------> PRE_CANDIDATE -----------------> CANDIDATE -----------> PRIMARY
+ *  SECONDARY -----------------------------> PRE_CANDIDATE -----------------> CANDIDATE -----------> PRIMARY
  *     ^  \________________ TransferNow from the primary ________________________/                      |
  *     |________________________ a primary of this or a newer term, or any newer term ________________|
  * </pre>
@@ -44,7 +44,7 @@ public final class RaftNode {
     private final Election election;
     private final EntryReceiver entries;
     private final SnapshotReceiver snapshots;
-    private Status.Role role = Status.Role.FOLLOWER;
+    private Status.Role role = Status.Role.SECONDARY;
     /** The primary of the persisted term, if known. */
     private Optional<NodeId> knownPrimary = Optional.empty();
     /**
@@ -351,7 +351,7 @@ public final class RaftNode {
             var vote = isNew ? Optional.of(from) : state.votedFor().or(() -> Optional.of(from));
             ready.events().add(new BinlogEvent.BallotCast(term, vote, leaseNanos));
         }
-        becomeFollower(Optional.of(from));
+        becomeSecondary(Optional.of(from));
         election.resetBackoff();
         long promised = rules.promisedNanos(leaseNanos, config.leaseNanos());
         election.promiseUntil(now + promised + config.driftNanos());
@@ -412,7 +412,7 @@ public final class RaftNode {
             return false;
         }
         ready.events().add(ballot(term, Optional.empty()));
-        becomeFollower(Optional.empty());
+        becomeSecondary(Optional.empty());
         election.schedule(now);
         return true;
     }
@@ -443,8 +443,8 @@ public final class RaftNode {
         primary.begin(out, ready, now);
     }
 
-    void becomeFollower(Optional<NodeId> of) {
-        role = Status.Role.FOLLOWER;
+    void becomeSecondary(Optional<NodeId> of) {
+        role = Status.Role.SECONDARY;
         primary = null;
         knownPrimary = of;
         election.cancel();
@@ -502,7 +502,7 @@ public final class RaftNode {
     private void wakeUp(long due, Ready ready, long now) {
         if (primary != null && primary.wakeUp(due, ready, now)) {
             // The primary transfer has failed, and the lease cannot be renewed in this term. A new term is needed.
-            becomeFollower(Optional.empty());
+            becomeSecondary(Optional.empty());
             election.releasePromise();
             election.scheduleAt(now);
         }
@@ -561,7 +561,7 @@ public final class RaftNode {
     private void join(Term atLeast, Ready ready) {
         if (state.isBlank() && atLeast.isNewerThan(state.term())) {
             ready.events().add(ballot(atLeast, Optional.empty()));
-            becomeFollower(Optional.empty());
+            becomeSecondary(Optional.empty());
         }
     }
 
@@ -582,7 +582,7 @@ public final class RaftNode {
         } else if (Set.copyOf(survivors).equals(Set.copyOf(membership.voters()))) {
             ready.decline(Effect.Reason.ALREADY_RECOVERED, "the survivors " + survivors + " are the voters already");
         } else {
-            becomeFollower(Optional.empty());
+            becomeSecondary(Optional.empty());
             election.scheduleAt(now);
             var term = state.term().inNextRecoveryEpoch(state.log().lastTerm());
             var forced = new Command.ChangeMembership(new Membership(survivors, List.of()));
@@ -624,7 +624,7 @@ public final class RaftNode {
     private void install(LogIndex index, Term term, Membership membership, Ready ready, long now) {
         if (term.isNewerThan(state.term())) {
             ready.events().add(ballot(term, Optional.empty()));
-            becomeFollower(Optional.empty());
+            becomeSecondary(Optional.empty());
             election.schedule(now, membership);
         }
         ready.events().add(new BinlogEvent.SnapshotInstalled(index, term, membership));

@@ -27,8 +27,8 @@ public record Status(
         Term lastTerm,
         Membership membership) {
     public enum Role {
-        /** A voter that is not primary, or a learner, or a replica that knows no membership yet. */
-        FOLLOWER,
+        /** Raft's follower. A learner, and a replica that knows no membership yet, have this role too. */
+        SECONDARY,
         PRE_CANDIDATE,
         CANDIDATE,
         PRIMARY,

@@ -147,7 +147,7 @@ class NodeProbesTest {
     }
 
     private static Status status(Optional<NodeId> primary, boolean quorum) {
-        var role = primary.equals(Optional.of(N1)) ? Status.Role.PRIMARY : Status.Role.FOLLOWER;
+        var role = primary.equals(Optional.of(N1)) ? Status.Role.PRIMARY : Status.Role.SECONDARY;
         return new Status(
                 role,
                 new Term(1),

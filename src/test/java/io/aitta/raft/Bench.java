@@ -70,8 +70,8 @@ final class Bench {
         return bench;
     }
 
-    /** Follower of A in term 1 among {@link #ABC}, its log empty. */
-    static Bench follower(NodeId self) {
+    /** A secondary of A in term 1 among {@link #ABC}, its log empty. */
+    static Bench secondary(NodeId self) {
         var bench = blank(self);
         bench.tell(new Input.Bootstrap(ABC));
         bench.hear(A, append(1, 0, 0, 0));

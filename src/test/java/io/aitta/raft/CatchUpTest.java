@@ -94,7 +94,7 @@ class CatchUpTest {
 
     @Test
     void aSecondaryEstimatesTheEntriesThatAnAbsentMemberNeeds() {
-        var secondary = Bench.follower(B);
+        var secondary = Bench.secondary(B);
         secondary.hear(A, Bench.append(1, 0, 0, 30));
         secondary.tell(new Input.Committed(index(30), term(1)));
         secondary.tell(new Input.StoreFlushed(index(10), term(1)));

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 class DiskRestoredTest {
     /** C has acknowledged nine entries to A, but its restored disk has only five. */
     private static Bench restored() {
-        var bench = Bench.follower(C);
+        var bench = Bench.secondary(C);
         bench.hear(A, append(1, 0, 0, 5));
         bench.restart(LogIndex.ZERO, Term.ZERO, Membership.NONE);
         bench.sent.clear();
@@ -58,7 +58,7 @@ class DiskRestoredTest {
 
     @Test
     void anUnknownAcknowledgedTermAlsoRevealsTheRestore() {
-        var bench = Bench.follower(C);
+        var bench = Bench.secondary(C);
         bench.hear(A, append(1, 0, 0, 5));
         bench.hear(A, reminder(2, 3));
         assertThat(bench.status().role()).isEqualTo(Status.Role.DISK_RESTORED);
@@ -103,7 +103,7 @@ class DiskRestoredTest {
                 .isTrue();
         assertThat(bench.status().role()).isEqualTo(Status.Role.DISK_RESTORED);
         bench.hear(A, append(1, 8, 1, 1));
-        assertThat(bench.status().role()).isEqualTo(Status.Role.FOLLOWER);
+        assertThat(bench.status().role()).isEqualTo(Status.Role.SECONDARY);
         bench.pass(10_000);
         bench.hear(B, new PeerMessage.RequestVote(term(2), index(9), term(1), false));
         assertThat(bench.last(PeerMessage.VoteReply.class, B).orElseThrow().granted())
@@ -113,7 +113,7 @@ class DiskRestoredTest {
     /** The primary was just started, and has applied nothing yet. It may need C to continue. */
     @Test
     void aRestoredReplicaKeepsItsMembershipAfterACrashWithAnEmptySnapshot() {
-        var bench = Bench.follower(C);
+        var bench = Bench.secondary(C);
         bench.hear(A, append(1, 0, 0, 5));
         bench.persisted.add(new BinlogEvent.CheckpointTaken(index(5), term(1), index(6)));
         bench.restart(index(5), term(1), ABC);
@@ -124,7 +124,7 @@ class DiskRestoredTest {
         bench.hear(A, append(1, 0, 0, 9));
         assertThat(bench.last(PeerMessage.AppendReply.class, A).orElseThrow().accepted())
                 .isTrue();
-        assertThat(bench.status().role()).isEqualTo(Status.Role.FOLLOWER);
+        assertThat(bench.status().role()).isEqualTo(Status.Role.SECONDARY);
     }
 
     @Test
@@ -151,7 +151,7 @@ class DiskRestoredTest {
     /** Two of three disks were restored. Their replicas are a majority, but neither has all committed entries. */
     @Test
     void aCandidateThatLacksCommittedEntriesWithdraws() {
-        var bench = Bench.follower(A);
+        var bench = Bench.secondary(A);
         bench.hear(C, append(2, 0, 0, 3));
         bench.restart(LogIndex.ZERO, Term.ZERO, Membership.NONE);
         bench.pass(5_000);
@@ -170,7 +170,7 @@ class DiskRestoredTest {
 
     @Test
     void aCandidateDoesNotWaitForeverForASilentVoter() {
-        var bench = Bench.follower(A);
+        var bench = Bench.secondary(A);
         bench.hear(C, append(2, 0, 0, 3));
         bench.restart(LogIndex.ZERO, Term.ZERO, Membership.NONE);
         bench.pass(5_000);
@@ -185,7 +185,7 @@ class DiskRestoredTest {
 
     @Test
     void aVoterKeepsItsPromiseForThePrimarysWholeLeaseEvenAfterARestart() {
-        var bench = Bench.follower(B);
+        var bench = Bench.secondary(B);
         bench.hear(
                 A,
                 new PeerMessage.Append(

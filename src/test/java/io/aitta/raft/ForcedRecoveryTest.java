@@ -23,7 +23,7 @@ class ForcedRecoveryTest {
     /** Was the primary of term 1, and has committed entries that C never received. */
     private final Bench dropped = Bench.primary();
     /** The only member of the group after the recovery. */
-    private final Bench survivor = Bench.follower(C);
+    private final Bench survivor = Bench.secondary(C);
 
     @BeforeEach
     void theGroupIsRecoveredWithoutSomeOfWhatItHadCommitted() {
@@ -236,15 +236,15 @@ class ForcedRecoveryTest {
     /** The old primary is still there, and the snapshot that it sends takes long. */
     @Test
     void aSnapshotOfDiscardedEntriesDoesNotReplaceTheNewRecoveryEpoch() {
-        var follower = Bench.follower(C);
-        follower.hear(A, append(1, 0, 0, 3));
+        var secondary = Bench.secondary(C);
+        secondary.hear(A, append(1, 0, 0, 3));
         var recoveryEpoch = term(1).inNextRecoveryEpoch(term(1));
         var first = new Entry(index(4), recoveryEpoch, Command.NOOP);
-        follower.hear(B, Bench.append(recoveryEpoch, 0, index(3), term(1), List.of(first), index(4)));
-        assertThat(follower.status().commitIndex()).isEqualTo(index(4));
-        follower.tell(new Input.SnapshotReady(index(9), term(1), Bench.ABC));
-        assertThat(follower.effects).last().isEqualTo(new Effect.DiscardSnapshot());
-        assertThat(follower.status().commitIndex()).isEqualTo(index(4));
+        secondary.hear(B, Bench.append(recoveryEpoch, 0, index(3), term(1), List.of(first), index(4)));
+        assertThat(secondary.status().commitIndex()).isEqualTo(index(4));
+        secondary.tell(new Input.SnapshotReady(index(9), term(1), Bench.ABC));
+        assertThat(secondary.effects).last().isEqualTo(new Effect.DiscardSnapshot());
+        assertThat(secondary.status().commitIndex()).isEqualTo(index(4));
     }
 
     @Test
@@ -257,7 +257,7 @@ class ForcedRecoveryTest {
         dropped.tell(new Input.WakeUp());
         assertThat(dropped.sent).isEmpty();
 
-        var other = Bench.follower(B);
+        var other = Bench.secondary(B);
         other.pass(10_000);
         other.hear(A, new PeerMessage.PreVote(survivor.state.term(), index(9), term(1)));
         other.hear(A, new PeerMessage.RequestVote(survivor.state.term().next(), index(9), term(1), false));
@@ -299,7 +299,7 @@ class ForcedRecoveryTest {
      */
     @Test
     void aSnapshotThatWasBegunBeforeTheRecoveryIsDiscarded() {
-        var lagging = Bench.follower(B);
+        var lagging = Bench.secondary(B);
         lagging.hear(A, Bench.offer(Bench.term(1), 9));
         var recovered = survivor.state.term();
         lagging.hear(C, append(recovered, 0, index(5), recovered, List.of(), index(5)));
@@ -312,7 +312,7 @@ class ForcedRecoveryTest {
     /** The old primary may be back, and serve strong reads by this promise until it learns of the recovery. */
     @Test
     void aSurvivorWaitsUntilTheLeaseThatItHasPromisedIsOver() {
-        var promised = Bench.follower(C);
+        var promised = Bench.secondary(C);
         promised.tell(new Input.Recover(List.of(C)));
         promised.tell(new Input.WakeUp());
         assertThat(promised.raft.isServing()).isFalse();

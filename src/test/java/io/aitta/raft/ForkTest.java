@@ -50,7 +50,7 @@ class ForkTest {
 
     @Test
     void aSplitThatASnapshotProvesCommittedIsAppliedOnlyIfTheLogHasItsEntry() {
-        var parent = Bench.follower(B);
+        var parent = Bench.secondary(B);
         parent.hear(A, append(1, 0, 0, 9));
 
         parent.tell(new Input.Committed(index(7), term(2)));

@@ -64,7 +64,7 @@ class RaftNodeTest {
 
     @Test
     void aVoterGrantsNoOtherVoteWhileItsPromiseLasts() {
-        var bench = Bench.follower(B);
+        var bench = Bench.secondary(B);
         var request = new PeerMessage.RequestVote(term(2), index(9), term(1), false);
         bench.pass(1099);
         bench.hear(C, request);
@@ -94,7 +94,7 @@ class RaftNodeTest {
 
     @Test
     void aSnapshotOfALaterTermRaisesTheCurrentTerm() {
-        var bench = Bench.follower(C);
+        var bench = Bench.secondary(C);
         bench.tell(new Input.SnapshotReady(index(9), term(4), ABC));
         assertThat(bench.effects).contains(new Effect.InstallSnapshot(index(9)));
         assertThat(bench.state.term()).isEqualTo(term(4));
@@ -107,11 +107,11 @@ class RaftNodeTest {
 
     @Test
     void theRejectionOfAnEarlierTermDoesNotExtendTheLease() {
-        var follower = Bench.follower(C);
-        follower.hear(A, append(3, 0, 0, 0));
+        var secondary = Bench.secondary(C);
+        secondary.hear(A, append(3, 0, 0, 0));
         var old = Bench.append(term(2), Long.MAX_VALUE / 2, LogIndex.ZERO, Term.ZERO, List.of(), LogIndex.ZERO);
-        follower.hear(A, old);
-        var rejection = follower.last(PeerMessage.AppendReply.class, A).orElseThrow();
+        secondary.hear(A, old);
+        var rejection = secondary.last(PeerMessage.AppendReply.class, A).orElseThrow();
         assertThat(rejection.term()).isEqualTo(term(3));
 
         var primary = Bench.primary();
@@ -124,7 +124,7 @@ class RaftNodeTest {
 
     @Test
     void aVoterStandsWhenAMajorityIsBackThoughItHeardFromAnUnreachablePrimary() {
-        var bench = Bench.follower(B);
+        var bench = Bench.secondary(B);
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(C));
         bench.hear(A, append(1, 0, 0, 0));
@@ -308,7 +308,7 @@ class RaftNodeTest {
 
     @Test
     void aNewPrimarysSnapshotOfferCoversAllEntriesThatMayBeCommitted() {
-        var bench = Bench.follower(A);
+        var bench = Bench.secondary(A);
         bench.hear(B, append(2, 0, 0, 3));
         bench.pass(5000);
         bench.tell(new Input.PeerUnreachable(B));
@@ -332,20 +332,20 @@ class RaftNodeTest {
         bench.restart(LogIndex.ZERO, Term.ZERO, Membership.NONE);
         assertThat(bench.state.term()).isEqualTo(term(5));
 
-        var bootstrapped = Bench.follower(B);
+        var bootstrapped = Bench.secondary(B);
         bootstrapped.tell(new Input.Join(term(5)));
         assertThat(bootstrapped.state.term()).isEqualTo(term(1));
     }
 
     @Test
     void aVoterThatWasRemovedAndNotToldDoesNotDisruptTheGroup() {
-        var removed = Bench.follower(C);
+        var removed = Bench.secondary(C);
         removed.tell(new Input.PeerUnreachable(A));
         removed.pass(5000);
         removed.tell(new Input.WakeUp());
         var query = removed.last(PeerMessage.PreVote.class, B).orElseThrow();
 
-        var bench = Bench.follower(B);
+        var bench = Bench.secondary(B);
         bench.hear(C, query);
         assertThat(bench.last(PeerMessage.PreVoteReply.class, C).orElseThrow().granted())
                 .isFalse();
@@ -409,10 +409,10 @@ class RaftNodeTest {
         bench.tell(new Input.TransferPrimary(Optional.of(B)));
         assertThat(bench.last(PeerMessage.TransferNow.class, B)).isPresent();
 
-        var target = Bench.follower(B);
+        var target = Bench.secondary(B);
         target.hear(A, new PeerMessage.TransferNow(term(1)));
         var request = target.last(PeerMessage.RequestVote.class, C).orElseThrow();
-        var other = Bench.follower(C);
+        var other = Bench.secondary(C);
         other.hear(B, request);
         target.hear(C, other.last(PeerMessage.VoteReply.class, B).orElseThrow());
         assertThat(target.status().role()).isEqualTo(Status.Role.PRIMARY);
@@ -445,7 +445,7 @@ class RaftNodeTest {
 
     @Test
     void aSurvivorIsRecoveredByForceAsTheWholeGroup() {
-        var bench = Bench.follower(C);
+        var bench = Bench.secondary(C);
         bench.hear(A, append(1, 0, 0, 3));
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
@@ -483,7 +483,7 @@ class RaftNodeTest {
     @Test
     void aRecoveryContinuesIfALostNodeIsBackAndIsNotRepeated() {
         // The topology has dropped the other replicas, so their nodes will remove them.
-        var bench = Bench.follower(C);
+        var bench = Bench.secondary(C);
         bench.tell(new Input.Recover(List.of(C)));
         assertThat(bench.state.membership()).isEqualTo(Membership.ofVoters(C));
         var term = bench.state.term();
@@ -493,7 +493,7 @@ class RaftNodeTest {
 
     @Test
     void aForcedRecoveryIsDeclinedUnlessTheSurvivorsAreMembersAndIncludeTheNode() {
-        var bench = Bench.follower(C);
+        var bench = Bench.secondary(C);
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
         assertThat(declined(bench, new Input.Recover(List.of(B)))).isEqualTo(Effect.Reason.NOT_A_MEMBER);
@@ -503,7 +503,7 @@ class RaftNodeTest {
 
     @Test
     void oldMembersThatReturnAfterAForcedRecoveryAreIgnored() {
-        var bench = Bench.follower(C);
+        var bench = Bench.secondary(C);
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
         bench.pass(2_000);

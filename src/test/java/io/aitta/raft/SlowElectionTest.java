@@ -204,7 +204,7 @@ class SlowElectionTest {
 
     /** A voter of term 1 whose primary A is lost, and whose promise to it has expired. */
     private static Bench withoutPrimary(NodeId self) {
-        var bench = Bench.follower(self);
+        var bench = Bench.secondary(self);
         bench.tell(new Input.PeerUnreachable(A));
         bench.pass(2_000);
         return bench;

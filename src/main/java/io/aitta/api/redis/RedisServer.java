@@ -180,7 +180,7 @@ public final class RedisServer {
         }
         var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));
         var sockets = new Sockets(system);
-        var forData = new Listener(sockets, host, protection, dispatch, services, false, settings.followerReads());
+        var forData = new Listener(sockets, host, protection, dispatch, services, false, settings.learnerReads());
         var sentinelDispatch = new CommandDispatcher(CommandTable.ofSentinel(), sentinelServices, dispatch);
         var forSentinel = new Listener(sockets, host, protection, sentinelDispatch, sentinelServices, true, false);
         boolean hasOneSide = settings.externalListener().isEmpty();
@@ -205,7 +205,7 @@ public final class RedisServer {
     /**
      * What the internal and external port of one kind, Redis or Sentinel, share when they accept connections.
      *
-     * @param followerReads whether connections start as if after READONLY when this node is outside the cluster's voter
+     * @param learnerReads whether connections start as if after READONLY when this node is outside the cluster's voter
      *     zones
      */
     private record Listener(
@@ -215,7 +215,7 @@ public final class RedisServer {
             CommandDispatcher dispatch,
             Services services,
             boolean isSentinel,
-            boolean followerReads) {
+            boolean learnerReads) {
         /**
          * Opens a port, and adds it to {@code bindings}.
          *
@@ -253,7 +253,7 @@ public final class RedisServer {
                     .connect(text(channel.remoteAddress()), text(channel.localAddress()), isExternal, isSentinel);
             services.permissions().authenticateImplicitly(client);
             String self = services.node().self().value();
-            if (followerReads && !services.routing().now().isInVoterZones(self, PartitionId.META.table())) {
+            if (learnerReads && !services.routing().now().isInVoterZones(self, PartitionId.META.table())) {
                 client.readLevel = ReadLevel.EVENTUAL;
             }
             var account = services.node()

@@ -173,13 +173,13 @@ class CurrentServersImportTest extends SingleNodeFixture {
     /** As --follow, which is stopped as soon as it has loaded the snapshot. */
     private void loadSnapshot() throws IOException {
         var target = new StoppingTarget();
-        target.follower =
+        target.liveImport =
                 new LiveImport(RedisAddress.parse(url(), null, null), target, directory.resolve("progress"), false);
-        assertThat(target.follower.run(false).failed()).isZero();
+        assertThat(target.liveImport.run(false).failed()).isZero();
     }
 
     private static final class StoppingTarget implements LiveImport.Target {
-        LiveImport follower;
+        LiveImport liveImport;
 
         @Override
         public String tableOf(int database) {
@@ -206,7 +206,7 @@ class CurrentServersImportTest extends SingleNodeFixture {
 
         @Override
         public void followed(long changes, String lag) {
-            follower.stop();
+            liveImport.stop();
         }
 
         @Override

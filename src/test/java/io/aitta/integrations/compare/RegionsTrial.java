@@ -27,13 +27,13 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code deploy/compare regions}: voters in one region, followers in another, and both ways to move between them. */
+/** {@code deploy/compare regions}: voters in one region, learners in another, and both ways to move between them. */
 @Command(
         name = "regions",
         sortOptions = false,
         usageHelpWidth = 100,
         description = {
-            "Measures three nodes of Aitta in the region east, with two followers in the distant region west.",
+            "Measures three nodes of Aitta in the region east, with two learners in the distant region west.",
             "It then moves the cluster to the west and back under the linearizability checker, and finally destroys the "
                     + "east. It needs Linux, root, python3 and iproute2.%n"
         },
@@ -123,14 +123,14 @@ final class RegionsTrial implements Callable<Integer> {
         cluster.start(WEST_NODES);
         table = cluster.client(Trial.TIMEOUT).table("default");
         write(WRITERS, 0, options.warmUp);
-        report("writes without followers", writeLatencies());
+        report("writes without learners", writeLatencies());
         writeLargeValues();
-        report("snapshot for a follower", linkUsage(() -> placeFollowers(1)));
+        report("snapshot for a learner", linkUsage(() -> placeLearners(1)));
         report("catching up from the binlog", catchUp());
-        placeFollowers(2);
+        placeLearners(2);
         write(WRITERS, 0, options.warmUp.dividedBy(2));
-        report("writes with two followers", writeLatencies());
-        report("lag of the followers under " + WRITERS + " writers", lagUnderLoad());
+        report("writes with two learners", writeLatencies());
+        report("lag of the learners under " + WRITERS + " writers", lagUnderLoad());
         report("reads in the west", readLatencies());
         report("in " + Durations.format(steadyTime) + " with 200 writes a second", countFlaps());
         report("planned move to the west", move("west"));
@@ -143,7 +143,7 @@ final class RegionsTrial implements Callable<Integer> {
         Report.row(results, List.of(step, result));
     }
 
-    private void placeFollowers(int count) {
+    private void placeLearners(int count) {
         cluster.aitta("region", "place", "--voters=east", "--learners=west=" + count, "--wait");
         cluster.aitta("wait-healthy", "--timeout=2m");
     }

@@ -119,9 +119,9 @@ class ExpirySweeperTest {
 
     @Test
     void onlyAPrimaryRemovesExpiredKeys() {
-        var follower = replica(0, Status.Role.FOLLOWER);
+        var secondary = replica(0, Status.Role.SECONDARY);
         var primary = replica(1, Status.Role.PRIMARY);
-        write(follower, "a", 10);
+        write(secondary, "a", 10);
         write(primary, "a", 10);
         clock.set(2000);
         sweep();
@@ -129,7 +129,7 @@ class ExpirySweeperTest {
             assertThat(keys(primary)).isEmpty();
             return null;
         });
-        assertThat(keys(follower)).containsExactly("a");
+        assertThat(keys(secondary)).containsExactly("a");
         assertThat(partitions.asked).containsOnly(primary.id());
     }
 

@@ -84,7 +84,7 @@ class OldDiskTest {
         long written = n1.status(PARTITION).orElseThrow().lastIndex().value();
         n2.await("all is here", () -> n2.replicas.get(PARTITION).appliedIndex() >= written);
         assertThat(n2.read(PARTITION, "k", ReadLevel.EVENTUAL)).containsExactly(2);
-        assertThat(n2.status(PARTITION).orElseThrow().role()).isEqualTo(Status.Role.FOLLOWER);
+        assertThat(n2.status(PARTITION).orElseThrow().role()).isEqualTo(Status.Role.SECONDARY);
         var events = n2
                 .replicaContext
                 .binlogs()

@@ -39,21 +39,21 @@ public final class Statuses {
     }
 
     public static Status secondaryOf(NodeId primary, long lastIndex) {
-        return follower(Optional.of(primary), true, lastIndex, ALL);
+        return secondary(Optional.of(primary), true, lastIndex, ALL);
     }
 
     public static Status cutOff(long lastIndex) {
-        return follower(Optional.empty(), false, lastIndex, ALL);
+        return secondary(Optional.empty(), false, lastIndex, ALL);
     }
 
     public static Status removed(long lastIndex) {
-        return follower(Optional.empty(), true, lastIndex, Membership.ofVoters(N2, N3));
+        return secondary(Optional.empty(), true, lastIndex, Membership.ofVoters(N2, N3));
     }
 
-    private static Status follower(
+    private static Status secondary(
             Optional<NodeId> primary, boolean quorumReachable, long lastIndex, Membership membership) {
         return new Status(
-                Status.Role.FOLLOWER,
+                Status.Role.SECONDARY,
                 new Term(1),
                 primary,
                 false,

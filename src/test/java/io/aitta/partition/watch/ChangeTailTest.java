@@ -59,14 +59,14 @@ class ChangeTailTest {
     }
 
     /** Holds the partition on n1 and its primary n2, and returns a watcher on n1 that has seen the first entry. */
-    private Follower followHereWithACopyOn(FakeReplicaStore second) {
+    private Watcher watchHereWithACopyOn(FakeReplicaStore second) {
         holdOn(n2, second);
         holdOn(n1, store);
         store.set("k", "v");
         second.follow(store, 1);
-        var follower = new Follower(n1.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
-        return follower;
+        var watcher = new Watcher(n1.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(1)));
+        return watcher;
     }
 
     private static KeySpan key(String key) {
@@ -85,8 +85,8 @@ class ChangeTailTest {
         });
     }
 
-    private void awaitRejection(Follower follower, ErrorReason reason) {
-        await(() -> assertThat(follower.ended)
+    private void awaitRejection(Watcher watcher, ErrorReason reason) {
+        await(() -> assertThat(watcher.ended)
                 .isInstanceOfSatisfying(
                         ChangeAccess.Response.Rejected.class,
                         rejected -> assertThat(rejected.rejection().reason()).isEqualTo(reason)));
@@ -105,9 +105,9 @@ class ChangeTailTest {
             store.set("k" + i, "v");
         }
         assertThat(where(n1)).isEqualTo(new ChangeAccess.Response.Kept(0, 50, SlotRange.ALL));
-        var all = new Follower(n1.access, P, 0, KeySpan.ALL);
-        var half = new Follower(n1.access, P, 25, KeySpan.ALL);
-        var none = new Follower(n1.access, P, 50, KeySpan.ALL);
+        var all = new Watcher(n1.access, P, 0, KeySpan.ALL);
+        var half = new Watcher(n1.access, P, 25, KeySpan.ALL);
+        var none = new Watcher(n1.access, P, 50, KeySpan.ALL);
         for (int i = 50; i < 100; i++) {
             store.set("k" + i, "v");
             n1.notifyProgress();
@@ -120,8 +120,8 @@ class ChangeTailTest {
     @Test
     void aWatcherOfAKeyOrAPrefixGetsNothingElse() {
         holdOn(n1, store);
-        var one = new Follower(n1.access, P, 0, key("b1"));
-        var prefix = new Follower(n1.access, P, 0, KeySpan.ofPrefix(ByteString.copyFromUtf8("b")));
+        var one = new Watcher(n1.access, P, 0, key("b1"));
+        var prefix = new Watcher(n1.access, P, 0, KeySpan.ofPrefix(ByteString.copyFromUtf8("b")));
         store.set("a1", "v");
         store.set("b1", "v");
         n1.notifyProgress();
@@ -141,17 +141,17 @@ class ChangeTailTest {
     @Test
     void aWatcherThatPausesResumesWhereItWas() {
         holdOn(n1, store);
-        var follower = new Follower(n1.access, P, 0, KeySpan.ALL);
-        follower.paused = true;
+        var watcher = new Watcher(n1.access, P, 0, KeySpan.ALL);
+        watcher.paused = true;
         store.set("k", "v");
         n1.notifyProgress();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(1)));
         for (int i = 0; i < 200; i++) {
             store.set("k" + i, "v");
             n1.notifyProgress();
         }
-        follower.resume();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(201)));
+        watcher.resume();
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(201)));
     }
 
     @Test
@@ -161,9 +161,9 @@ class ChangeTailTest {
             store.set("k" + i, "v");
         }
         store.forgetUpTo(12);
-        var late = new Follower(n1.access, P, 11, KeySpan.ALL);
+        var late = new Watcher(n1.access, P, 11, KeySpan.ALL);
         await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.Kept(12, 20, SlotRange.ALL)));
-        var inTime = new Follower(n1.access, P, 12, KeySpan.ALL);
+        var inTime = new Watcher(n1.access, P, 12, KeySpan.ALL);
         await(() -> assertThat(inTime.indexes()).isEqualTo(upTo(20).subList(12, 20)));
     }
 
@@ -177,7 +177,7 @@ class ChangeTailTest {
         }
         store.follow(second, 20);
         store.forgetUpTo(12);
-        var late = new Follower(n1.access, P, 5, KeySpan.ALL);
+        var late = new Watcher(n1.access, P, 5, KeySpan.ALL);
         await(() -> assertThat(late.ended != null || late.after == 20).isTrue());
         assertThat(late.indexes()).isEqualTo(upTo(20).subList(5, 20));
     }
@@ -187,8 +187,8 @@ class ChangeTailTest {
         holdOn(n1, store);
         store.set("early", "v");
         assertThat(where(n2).index()).isEqualTo(1);
-        var all = new Follower(n2.access, P, 0, KeySpan.ALL);
-        var one = new Follower(n2.access, P, 0, key("late"));
+        var all = new Watcher(n2.access, P, 0, KeySpan.ALL);
+        var one = new Watcher(n2.access, P, 0, key("late"));
         store.set("late", "v".repeat(LARGE));
         n1.notifyProgress();
         await(() -> assertThat(all.keys()).containsExactly("early", "late"));
@@ -201,9 +201,9 @@ class ChangeTailTest {
         holdOn(n1, store);
         store.set("k", "v");
         assertThat(where(n2).index()).isEqualTo(1);
-        var watchers = new ArrayList<Follower>();
+        var watchers = new ArrayList<Watcher>();
         for (int i = 0; i < 1_000; i++) {
-            watchers.add(new Follower(n2.access, P, 1, KeySpan.ALL));
+            watchers.add(new Watcher(n2.access, P, 1, KeySpan.ALL));
         }
         where(n2);
         store.set("k", "w");
@@ -221,45 +221,45 @@ class ChangeTailTest {
             store.set("k" + i, "v");
         }
         second.follow(store, 10);
-        var follower = new Follower(n3.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(10)));
+        var watcher = new Watcher(n3.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(10)));
         cluster.lose(n1);
         store.set("k", "v");
         second.follow(store, 11);
         n2.notifyProgress();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(11)));
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(11)));
     }
 
     @Test
     void theWatchersOfALeavingReplicaContinueOnAnotherReplica() {
         var second = new FakeReplicaStore();
-        var follower = followHereWithACopyOn(second);
+        var watcher = watchHereWithACopyOn(second);
         cluster.holders.remove(n1.id);
         n1.drop();
         store.set("k", "w");
         second.follow(store, 2);
         n2.notifyProgress();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(2)));
     }
 
     @Test
     void whileTheLocalDiskHangsAnotherNodeServesTheChanges() {
         var second = new FakeReplicaStore();
-        var follower = followHereWithACopyOn(second);
+        var watcher = watchHereWithACopyOn(second);
         FakeReplicas.stall(n1.replicas, true);
         second.set("k", "w");
         n2.notifyProgress();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(2)));
     }
 
     @Test
     void whileTheLocalBinlogHasFailedAnotherNodeServesTheChanges() {
         var second = new FakeReplicaStore();
-        var follower = followHereWithACopyOn(second);
+        var watcher = watchHereWithACopyOn(second);
         n1.failBinlogs();
         second.set("k", "w");
         n2.notifyProgress();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(2)));
     }
 
     @Test
@@ -271,14 +271,14 @@ class ChangeTailTest {
         holdOn(n1, store);
         holdOn(n2, store);
         holdOn(n3, third);
-        var follower = new Follower(n4.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        var watcher = new Watcher(n4.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(1)));
         cluster.elect(n3);
         n1.failBinlogs();
         n2.reachMajority(false);
         third.set("k", "w");
         n3.notifyProgress();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(2)));
     }
 
     @Test
@@ -287,11 +287,11 @@ class ChangeTailTest {
         holdOn(hasty, store);
         holdOn(n2, new FakeReplicaStore());
         store.set("k", "v");
-        var follower = new Follower(hasty.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        var watcher = new Watcher(hasty.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(1)));
         cluster.lose(n2);
         hasty.reachMajority(false);
-        awaitRejection(follower, ErrorReason.NO_QUORUM);
+        awaitRejection(watcher, ErrorReason.NO_QUORUM);
     }
 
     /** Otherwise a watch of a table could not even begin while one of its partitions has no majority. */
@@ -304,10 +304,10 @@ class ChangeTailTest {
             node.reachMajority(false);
         }
         assertThat(where(n1).index()).isEqualTo(2);
-        var follower = new Follower(n3.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+        var watcher = new Watcher(n3.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(2)));
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
-        awaitRejection(new Follower(hasty.access, P, 2, KeySpan.ALL), ErrorReason.NO_QUORUM);
+        awaitRejection(new Watcher(hasty.access, P, 2, KeySpan.ALL), ErrorReason.NO_QUORUM);
     }
 
     @Test
@@ -317,31 +317,31 @@ class ChangeTailTest {
         holdOn(n2, second);
         store.set("k", "v");
         second.follow(store, 1);
-        var follower = new Follower(n1.access, P, 1, KeySpan.ALL);
-        follower.paused = true;
+        var watcher = new Watcher(n1.access, P, 1, KeySpan.ALL);
+        watcher.paused = true;
         store.set("k", "w");
         second.follow(store, 2);
         n1.notifyProgress();
-        await(() -> assertThat(follower.indexes()).containsExactly(2L));
+        await(() -> assertThat(watcher.indexes()).containsExactly(2L));
         cluster.elect(n2);
         cluster.holders.remove(n1.id);
         n1.drop();
-        follower.resume();
+        watcher.resume();
         second.set("k", "x");
         n2.notifyProgress();
-        await(() -> assertThat(follower.indexes()).containsExactly(2L, 3L));
+        await(() -> assertThat(watcher.indexes()).containsExactly(2L, 3L));
     }
 
     @Test
     void aReplicaThatLagsBehindTheTokenIsWaitedFor() {
         holdOn(n1, store);
         store.set("k1", "v");
-        var follower = new Follower(n1.access, P, 3, KeySpan.ALL);
+        var watcher = new Watcher(n1.access, P, 3, KeySpan.ALL);
         for (int i = 2; i <= 5; i++) {
             store.set("k" + i, "v");
             n1.notifyProgress();
         }
-        await(() -> assertThat(follower.indexes()).containsExactly(4L, 5L));
+        await(() -> assertThat(watcher.indexes()).containsExactly(4L, 5L));
     }
 
     @Test
@@ -353,14 +353,14 @@ class ChangeTailTest {
             store.set("k" + i, "v");
         }
         second.follow(store, 4);
-        var follower = new Follower(n1.access, P, 6, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(10).subList(6, 10)));
+        var watcher = new Watcher(n1.access, P, 6, KeySpan.ALL);
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(10).subList(6, 10)));
         second.follow(store, 10);
         n1.notifyProgress();
         cluster.lose(n2);
         second.set("more", "v");
         n1.notifyProgress();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(11).subList(6, 11)));
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(11).subList(6, 11)));
     }
 
     /**
@@ -378,7 +378,7 @@ class ChangeTailTest {
         store.forgetUpTo(12);
         long begin = where(n1).index();
         assertThat(begin).isEqualTo(20);
-        var follower = new Follower(n1.access, P, begin, KeySpan.ALL);
+        var watcher = new Watcher(n1.access, P, begin, KeySpan.ALL);
         copy.follow(store, 20);
         copy.forgetUpTo(12);
         n1.notifyProgress();
@@ -386,20 +386,20 @@ class ChangeTailTest {
         n2.notifyProgress();
         copy.follow(store, 21);
         n1.notifyProgress();
-        await(() -> assertThat(follower.indexes()).containsExactly(21L));
-        assertThat(follower.ended).isNull();
+        await(() -> assertThat(watcher.indexes()).containsExactly(21L));
+        assertThat(watcher.ended).isNull();
     }
 
     @Test
     void aTokenBeyondTheLogDoesNotHinderOtherWatchers() {
         holdOn(n1, store);
         store.set("k", "v");
-        var forged = new Follower(n2.access, P, Long.MAX_VALUE, KeySpan.ALL);
-        var follower = new Follower(n2.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        var forged = new Watcher(n2.access, P, Long.MAX_VALUE, KeySpan.ALL);
+        var watcher = new Watcher(n2.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(1)));
         store.set("k", "w");
         n1.notifyProgress();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(2)));
         assertThat(forged.seen).isEmpty();
     }
 
@@ -412,22 +412,22 @@ class ChangeTailTest {
             store.set("k", "v");
         }
         survivor.follow(store, 3);
-        new Follower(n3.access, P, where(n3).index(), KeySpan.ALL);
+        new Watcher(n3.access, P, where(n3).index(), KeySpan.ALL);
         cluster.elect(n2);
         cluster.lose(n1);
-        var follower = new Follower(n3.access, P, where(n3).index(), KeySpan.ALL);
+        var watcher = new Watcher(n3.access, P, where(n3).index(), KeySpan.ALL);
         for (long index = 4; index <= 5; index++) {
             long last = survivor.set("k", "w");
             n2.notifyProgress();
-            await(() -> assertThat(follower.indexes()).isEqualTo(upTo(last).subList(3, (int) last)));
+            await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(last).subList(3, (int) last)));
         }
     }
 
     @Test
     void aDroppedTableEndsItsWatches() {
         holdOn(n1, store);
-        var here = new Follower(n1.access, P, 0, KeySpan.ALL);
-        var there = new Follower(n2.access, P, 0, KeySpan.ALL);
+        var here = new Watcher(n1.access, P, 0, KeySpan.ALL);
+        var there = new Watcher(n2.access, P, 0, KeySpan.ALL);
         store.set("k", "v");
         n1.notifyProgress();
         await(() -> assertThat(there.seen).hasSize(1));
@@ -442,14 +442,14 @@ class ChangeTailTest {
         cluster.holders.add(n2.id);
         cluster.lose(n2);
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
-        var follower = new Follower(hasty.access, P, 0, KeySpan.ALL);
-        awaitRejection(follower, ErrorReason.NO_QUORUM);
+        var watcher = new Watcher(hasty.access, P, 0, KeySpan.ALL);
+        awaitRejection(watcher, ErrorReason.NO_QUORUM);
     }
 
     @Test
     void whileTheLocalDiskHangsANodeThatComesBackServesTheChanges() throws Exception {
         var second = new FakeReplicaStore();
-        var follower = followHereWithACopyOn(second);
+        var watcher = watchHereWithACopyOn(second);
         cluster.lose(n2);
         FakeReplicas.stall(n1.replicas, true);
         // When this has completed, the tail has handled the stall.
@@ -457,14 +457,14 @@ class ChangeTailTest {
         cluster.unreachable.remove(n2.id);
         second.set("k", "w");
         n2.notifyProgress();
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(2)));
     }
 
     @Test
     void corruptChangesOfTheOnlyReplicaEndOnlyTheWatchThatNeedsThem() throws Exception {
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
-        var current = followAfterCorruptChanges(hasty);
-        var late = new Follower(hasty.access, P, 0, KeySpan.ALL);
+        var current = watchAfterCorruptChanges(hasty);
+        var late = new Watcher(hasty.access, P, 0, KeySpan.ALL);
         await(() -> assertThat(store.failedReads()).isPositive());
         store.set("k", "w");
         hasty.notifyProgress();
@@ -477,8 +477,8 @@ class ChangeTailTest {
         holdOn(n1, store);
         store.corruptUpTo(store.set("k", "v"));
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
-        var current = new Follower(hasty.access, P, 1, KeySpan.ALL);
-        var late = new Follower(hasty.access, P, 0, KeySpan.ALL);
+        var current = new Watcher(hasty.access, P, 1, KeySpan.ALL);
+        var late = new Watcher(hasty.access, P, 0, KeySpan.ALL);
         await(() -> assertThat(late.ended).isNotNull());
         store.set("k", "w");
         n1.notifyProgress();
@@ -494,14 +494,14 @@ class ChangeTailTest {
         holdOn(n2, second);
         store.corruptUpTo(store.set("k", "v"));
         second.follow(store, 1);
-        var follower = new Follower(n3.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        var watcher = new Watcher(n3.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(1)));
     }
 
     @Test
     void aRemoteRequestForCorruptChangesDoesNotStopLocalWatchers() throws Exception {
-        var current = followAfterCorruptChanges(n1);
-        var late = new Follower(new ChangeNode("n4", cluster, KIT, Duration.ofMillis(100)).access, P, 0, KeySpan.ALL);
+        var current = watchAfterCorruptChanges(n1);
+        var late = new Watcher(new ChangeNode("n4", cluster, KIT, Duration.ofMillis(100)).access, P, 0, KeySpan.ALL);
         await(() -> assertThat(store.failedReads()).isPositive());
         store.set("k", "w");
         n1.notifyProgress();
@@ -510,42 +510,42 @@ class ChangeTailTest {
     }
 
     /** Returns a watcher that waits for the second entry. The changes of the first one cannot be read. */
-    private Follower followAfterCorruptChanges(ChangeNode node) throws Exception {
+    private Watcher watchAfterCorruptChanges(ChangeNode node) throws Exception {
         holdOn(node, store);
         store.corruptUpTo(store.set("k", "v"));
-        var follower = new Follower(node.access, P, 1, KeySpan.ALL);
+        var watcher = new Watcher(node.access, P, 1, KeySpan.ALL);
         where(node);
-        return follower;
+        return watcher;
     }
 
     @Test
     void aWatcherWithoutMatchingChangesGetsProgressNotifications() {
         holdOn(n1, store);
-        var follower = new Follower(n1.access, P, 0, key("other"));
+        var watcher = new Watcher(n1.access, P, 0, key("other"));
         for (int i = 0; i < 3 * ChangeWaiters.PROGRESS_ENTRIES; i++) {
             store.set("k", "v");
             n1.notifyProgress();
         }
-        await(() -> assertThat(follower.after).isGreaterThan(ChangeWaiters.PROGRESS_ENTRIES));
-        assertThat(follower.seen).isEmpty();
+        await(() -> assertThat(watcher.after).isGreaterThan(ChangeWaiters.PROGRESS_ENTRIES));
+        assertThat(watcher.seen).isEmpty();
     }
 
     @Test
     void aWaitingWatcherCostsNoReadsAndACanceledOneGetsNothing() throws Exception {
         holdOn(n1, store);
         store.set("k", "v");
-        var idle = new ArrayList<Follower>();
+        var idle = new ArrayList<Watcher>();
         for (int i = 0; i < 10_000; i++) {
-            idle.add(new Follower(n1.access, P, 1, i % 2 == 0 ? KeySpan.ALL : key("key-" + i)));
+            idle.add(new Watcher(n1.access, P, 1, i % 2 == 0 ? KeySpan.ALL : key("key-" + i)));
         }
         where(n1);
         assertThat(store.reads()).isZero();
-        idle.forEach(Follower::withdraw);
+        idle.forEach(Watcher::withdraw);
         where(n1);
         store.set("k", "w");
         n1.notifyProgress();
         where(n1);
-        assertThat(idle).allMatch(follower -> follower.seen.isEmpty());
+        assertThat(idle).allMatch(watcher -> watcher.seen.isEmpty());
         assertThat(store.reads())
                 .as("only the long poll that was in flight reads")
                 .isLessThanOrEqualTo(1);

@@ -100,10 +100,10 @@ class StoredChangesTest {
         });
     }
 
-    /** Returns the keys and values that result from all changes that a follower has seen. */
-    private static TreeMap<String, String> replayed(Follower follower) {
+    /** Returns the keys and values that result from all changes that a watcher has seen. */
+    private static TreeMap<String, String> replayed(Watcher watcher) {
         var state = new TreeMap<String, String>();
-        for (var entry : follower.seen) {
+        for (var entry : watcher.seen) {
             for (var change : entry.changes().getChangesList()) {
                 var key = change.getKey().toStringUtf8();
                 switch (change.getKind()) {
@@ -135,29 +135,29 @@ class StoredChangesTest {
     void replayingAllChangesYieldsTheStoredContentOfAnySpan() {
         var part = KeySpan.ofPrefix(ByteString.copyFromUtf8("b"));
         var key = KeySpan.ofKey(ByteString.copyFromUtf8("a2"));
-        var followers = new ArrayList<Follower>();
+        var watchers = new ArrayList<Watcher>();
         for (var node : List.of(here, elsewhere)) {
-            followers.add(new Follower(node.access, P, 0, KeySpan.ALL));
-            followers.add(new Follower(node.access, P, 0, part));
-            followers.add(new Follower(node.access, P, 0, key));
+            watchers.add(new Watcher(node.access, P, 0, KeySpan.ALL));
+            watchers.add(new Watcher(node.access, P, 0, part));
+            watchers.add(new Watcher(node.access, P, 0, key));
         }
         for (int i = 0; i < 400; i++) {
             write();
             if (i % 50 == 20) {
-                followers.forEach(follower -> follower.paused = true);
+                watchers.forEach(watcher -> watcher.paused = true);
             } else if (i % 50 == 49) {
-                followers.forEach(Follower::resume);
+                watchers.forEach(Watcher::resume);
             }
         }
-        followers.forEach(Follower::resume);
+        watchers.forEach(Watcher::resume);
         var spans = List.of(KeySpan.ALL, part, key, KeySpan.ALL, part, key);
         await(() -> {
-            for (int i = 0; i < followers.size(); i++) {
-                assertThat(replayed(followers.get(i))).isEqualTo(stored(spans.get(i)));
+            for (int i = 0; i < watchers.size(); i++) {
+                assertThat(replayed(watchers.get(i))).isEqualTo(stored(spans.get(i)));
             }
         });
-        assertThat(followers.get(0).indexes()).isSorted().doesNotHaveDuplicates();
-        assertThat(followers.get(3).indexes()).isEqualTo(followers.get(0).indexes());
+        assertThat(watchers.get(0).indexes()).isSorted().doesNotHaveDuplicates();
+        assertThat(watchers.get(3).indexes()).isEqualTo(watchers.get(0).indexes());
     }
 
     @Test
@@ -165,11 +165,11 @@ class StoredChangesTest {
         for (int i = 0; i < 60; i++) {
             write();
         }
-        var all = new Follower(here.access, P, 0, KeySpan.ALL);
+        var all = new Watcher(here.access, P, 0, KeySpan.ALL);
         await(() -> assertThat(replayed(all)).isEqualTo(stored(KeySpan.ALL)));
         for (long from = 0; from <= 60; from += 7) {
             long after = from;
-            var rest = new Follower(here.access, P, after, KeySpan.ALL);
+            var rest = new Watcher(here.access, P, after, KeySpan.ALL);
             var expected = all.indexes().stream().filter(index -> index > after).toList();
             await(() -> assertThat(rest.indexes()).isEqualTo(expected));
         }
@@ -183,9 +183,9 @@ class StoredChangesTest {
         long oldest = 280;
         binlog.forgetUpTo(oldest);
         for (var node : List.of(here, elsewhere)) {
-            var late = new Follower(node.access, P, 0, KeySpan.ALL);
+            var late = new Watcher(node.access, P, 0, KeySpan.ALL);
             await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.Kept(oldest, 300, SlotRange.ALL)));
-            var rest = new Follower(node.access, P, oldest, KeySpan.ALL);
+            var rest = new Watcher(node.access, P, oldest, KeySpan.ALL);
             await(() -> assertThat(rest.after).isEqualTo(300));
         }
     }

@@ -164,13 +164,13 @@ class PlacementTest {
     @Test
     void theLoadOfALostNodeSpreadsOverManyNodes() {
         List<Candidate> nodes = equalNodes(10, 1);
-        var followers = new HashSet<NodeId>();
+        var successors = new HashSet<NodeId>();
         for (List<NodeId> place : place(nodes, 3, 512)) {
             if (place.get(0).equals(id("node-3"))) {
-                followers.add(place.get(1));
+                successors.add(place.get(1));
             }
         }
-        assertThat(followers).hasSize(9);
+        assertThat(successors).hasSize(9);
     }
 
     @Test

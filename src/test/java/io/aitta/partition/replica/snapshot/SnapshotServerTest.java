@@ -165,7 +165,7 @@ class SnapshotServerTest {
         nanos.addAndGet(Duration.ofSeconds(6).toNanos());
         assertThat(ask(N3, 2, start)).as("while the first may resume").isInstanceOf(RetryLater.class);
 
-        become(Status.Role.FOLLOWER);
+        become(Status.Role.SECONDARY);
         assertThat(ask(1, after)).isInstanceOf(Chunk.class);
         assertThat(ask(N3, 3, start)).as("while the first continues").isInstanceOf(RetryLater.class);
 

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /** Asks for changes again and again, as a watch does. */
-final class Follower implements Consumer<ChangeAccess.Response> {
+final class Watcher implements Consumer<ChangeAccess.Response> {
     final List<Changed> seen = new CopyOnWriteArrayList<>();
     volatile ChangeAccess.Response ended;
     volatile long after;
@@ -23,7 +23,7 @@ final class Follower implements Consumer<ChangeAccess.Response> {
     private final KeySpan span;
     private volatile ChangeAccess.Asked asked;
 
-    Follower(ChangeAccess access, PartitionId partition, long after, KeySpan span) {
+    Watcher(ChangeAccess access, PartitionId partition, long after, KeySpan span) {
         this.access = access;
         this.partition = partition;
         this.after = after;

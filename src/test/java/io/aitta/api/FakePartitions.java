@@ -120,7 +120,7 @@ public final class FakePartitions implements PartitionAccess {
             List<PartitionAccess.Write> all,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean retriesDuringOutage,
+            WritePolicy policy,
             Consumer<Response> observer) {
         for (int i = 0; i < all.size(); i++) {
             int position = i;

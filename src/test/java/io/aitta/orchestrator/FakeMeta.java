@@ -91,7 +91,7 @@ final class FakeMeta extends UnaskedPartitions {
             List<Write> all,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean retriesDuringOutage,
+            WritePolicy policy,
             Consumer<Response> observer) {
         for (int i = 0; i < all.size(); i++) {
             int position = i;

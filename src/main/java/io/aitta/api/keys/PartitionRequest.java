@@ -10,6 +10,7 @@ import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Outcome;
@@ -48,7 +49,8 @@ public sealed interface PartitionRequest<R extends Message> {
             call.context().setWrite(target.partition(), content);
             var response = new CompletableFuture<PartitionAccess.Response>();
             var write = target.write(content).from(call.connection());
-            partitions.write(List.of(write), acknowledgement, call.deadlineNanos(), false, response::complete);
+            partitions.write(
+                    List.of(write), acknowledgement, call.deadlineNanos(), WritePolicy.FAIL_FAST, response::complete);
             return response.thenApply(done -> response(done.partition(), done.reply(), call));
         }
 

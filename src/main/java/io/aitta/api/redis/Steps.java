@@ -12,6 +12,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.List;
@@ -58,7 +59,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
         var writes = group.stream().map(Step::write).toList();
         var missing = new AtomicInteger(writes.stream().mapToInt(Write::weight).sum());
         var done = new CompletableFuture<Void>();
-        partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, true, response -> {
+        partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, WritePolicy.KEEP_TRYING, response -> {
             var step = group.get(response.position());
             step.onWriteResponse(response);
             if (group.size() > 1) {

@@ -75,7 +75,7 @@ final class Lane {
 
     /**
      * The reasons that indicate an outage, in which a client should try another node. They fail a write at once, unless
-     * its call has {@link QueuedWrite.Call#retriesDuringOutage}.
+     * its call has {@link QueuedWrite.Call#policy}.
      */
     private static final Set<ErrorReason> OUTAGES =
             Set.of(ErrorReason.NO_QUORUM, ErrorReason.DISK_STALLED, ErrorReason.PARTITION_NOT_FOUND);
@@ -427,7 +427,7 @@ final class Lane {
      */
     private void onRejection(Batch batch, Rejection rejection) {
         boolean isFinal = rejection.reason() == ErrorReason.DISK_FULL;
-        Predicate<QueuedWrite> fails = write -> !write.call.retriesDuringOutage && OUTAGES.contains(rejection.reason());
+        Predicate<QueuedWrite> fails = write -> !write.call.policy.waitsOutOutage() && OUTAGES.contains(rejection.reason());
         if (rejection.reason() != ErrorReason.DEADLINE_EXCEEDED) {
             rejectionAtDeadline = isFinal ? LATE : rejection;
             isPaused = !isFinal || batch.unknownReason != null;
@@ -567,10 +567,10 @@ final class Lane {
     /**
      * If a call has filled a log entry and has writes left, such as a pipeline of slow scripts, moves those writes to
      * the back of the queue, so that other clients go first. The call is making progress, so its writes get a new
-     * deadline. Applies only to calls with {@link QueuedWrite.Call#retriesDuringOutage}.
+     * deadline. Applies only to calls with {@link QueuedWrite.Call#policy}.
      */
     private void yieldToOtherCalls(QueuedWrite.Call call) {
-        if (call.retriesDuringOutage && !queue.isEmpty() && queue.peek().call == call) {
+        if (call.policy.takesTurns() && !queue.isEmpty() && queue.peek().call == call) {
             call.hasFilledEntry = true;
             var rest = queue.stream().filter(write -> write.call == call).toList();
             queue.removeIf(write -> write.call == call);
@@ -657,11 +657,11 @@ final class Lane {
      *
      * <p>A primary does not respond while it runs a script. So if the batch has a script, or was sent behind one, its
      * writes get <em>overtime</em>: up to {@link TimeLimit#MAX_SCRIPT_FACTOR} times their timeout in all. Only calls
-     * with {@link QueuedWrite.Call#retriesDuringOutage} get overtime; the others have a deadline that their client chose.
+     * with {@link QueuedWrite.Call#policy} get overtime; the others have a deadline that their client chose.
      * A rejection that indicates an outage ends the overtime.
      */
     private static boolean isOverdue(Batch batch, QueuedWrite write, long nowNanos) {
-        boolean getsOvertime = (batch.hasScript || batch.isBehindScript) && write.call.retriesDuringOutage;
+        boolean getsOvertime = (batch.hasScript || batch.isBehindScript) && write.call.policy.getsOvertime();
         long overtimeNanos = getsOvertime ? (TimeLimit.MAX_SCRIPT_FACTOR - 1) * write.call.timeoutNanos : 0;
         return isLate(write, nowNanos - overtimeNanos);
     }

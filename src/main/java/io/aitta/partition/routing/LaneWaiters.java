@@ -2,6 +2,7 @@ package io.aitta.partition.routing;
 
 import com.google.protobuf.ByteString;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Deliveries;
 import io.aitta.proto.record.v1.Operation;
@@ -146,7 +147,7 @@ final class LaneWaiters {
         byte[] cancel = Operation.newBuilder().setCancel(identity()).build().toByteArray();
         var call = new QueuedWrite.Call(
                 false,
-                true,
+                WritePolicy.KEEP_TRYING,
                 0,
                 response -> table.change(() -> {
                     isAcknowledging = false;

@@ -9,6 +9,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Wait;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.transport.NodeClock;
@@ -88,11 +89,11 @@ final class Lanes {
             List<Write> writes,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean retriesDuringOutage,
+            WritePolicy policy,
             Consumer<Response> observer) {
         if (!writes.isEmpty()) {
             boolean isFast = acknowledgement == Acknowledgement.FAST;
-            var call = new QueuedWrite.Call(isFast, retriesDuringOutage, deadlineNanos - clock.nanos(), observer);
+            var call = new QueuedWrite.Call(isFast, policy, deadlineNanos - clock.nanos(), observer);
             var table = tableOf(writes.get(0));
             table.change(() -> {
                 for (int i = 0; i < writes.size(); i++) {

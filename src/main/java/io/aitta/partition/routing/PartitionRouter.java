@@ -178,9 +178,9 @@ public final class PartitionRouter implements PartitionAccess {
             List<Write> writes,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean retriesDuringOutage,
+            WritePolicy policy,
             Consumer<Response> observer) {
-        lanes.write(writes, acknowledgement, deadlineNanos, retriesDuringOutage, observer);
+        lanes.write(writes, acknowledgement, deadlineNanos, policy, observer);
     }
 
     @Override

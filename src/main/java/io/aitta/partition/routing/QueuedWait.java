@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Waiting;
@@ -111,7 +112,7 @@ final class QueuedWait extends QueuedWrite {
     volatile long since;
 
     QueuedWait(Write write, long deadlineNanos, Consumer<Response> observer) {
-        super(new Call(false, true, 0, observer), 0, write, deadlineNanos);
+        super(new Call(false, WritePolicy.KEEP_TRYING, 0, observer), 0, write, deadlineNanos);
     }
 
     // ---- events from the caller ---------------------------------------------------------------------------------

@@ -7,6 +7,7 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.proto.record.v1.Operation;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -26,17 +27,7 @@ class QueuedWrite {
 
         final int number = LAST_NUMBER.incrementAndGet();
         final boolean isFast;
-
-        /**
-         * Whether the call's writes are retried until their deadline while this node reaches no majority, instead of
-         * failing at once so that the client can try another node. The Redis port sets it, because its clients have no
-         * other node to try.
-         *
-         * <p>Such a call also yields to later calls after each log entry that it fills, gets more time behind a script,
-         * and counts as a connection of its own.
-         */
-        final boolean retriesDuringOutage;
-
+        final WritePolicy policy;
         final Consumer<Response> observer;
 
         /**
@@ -47,9 +38,9 @@ class QueuedWrite {
         /** Whether the call has filled a log entry, and its remaining writes have yielded to those of other calls. */
         boolean hasFilledEntry;
 
-        Call(boolean isFast, boolean retriesDuringOutage, long timeoutNanos, Consumer<Response> observer) {
+        Call(boolean isFast, WritePolicy policy, long timeoutNanos, Consumer<Response> observer) {
             this.isFast = isFast;
-            this.retriesDuringOutage = retriesDuringOutage;
+            this.policy = policy;
             this.timeoutNanos = timeoutNanos;
             this.observer = observer;
         }
@@ -87,7 +78,7 @@ class QueuedWrite {
      * with the same number wait behind it.
      */
     final int connection() {
-        return (call.retriesDuringOutage ? call.number : write.connection()) & Integer.MAX_VALUE;
+        return (call.policy.isOwnConnection() ? call.number : write.connection()) & Integer.MAX_VALUE;
     }
 
     /** Whether the primary may defer this write instead of waiting for the disk. */

@@ -261,7 +261,7 @@ class ExpirySweeperTest {
                 List<PartitionAccess.Write> all,
                 Acknowledgement acknowledgement,
                 long deadlineNanos,
-                boolean retriesDuringOutage,
+                WritePolicy policy,
                 Consumer<Response> observer) {
             var partition = all.get(0).partition();
             asked.add(partition);

@@ -13,6 +13,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.raft.Command;
@@ -158,7 +159,7 @@ class ReplicaLimitsTest extends LiveGroup {
                 Collections.nCopies(10, Write.toPartition(P, append)),
                 Acknowledgement.FAST,
                 System.nanoTime() + TimeUnit.SECONDS.toNanos(20),
-                false,
+                WritePolicy.FAIL_FAST,
                 response -> responses.add(response.reply()));
         node.await("all responses", () -> responses.size() == 10);
         node.write(P, "later", new byte[1]);
@@ -192,7 +193,7 @@ class ReplicaLimitsTest extends LiveGroup {
                         .toList(),
                 Acknowledgement.FAST,
                 System.nanoTime() + TimeUnit.SECONDS.toNanos(20),
-                false,
+                WritePolicy.FAIL_FAST,
                 response -> responses.put(response.position(), response.reply()));
         node.await("all responses", () -> responses.size() == keys);
         node.write(P, "later", new byte[1]);

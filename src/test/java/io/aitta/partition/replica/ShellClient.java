@@ -14,6 +14,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
@@ -192,7 +193,7 @@ final class ShellClient {
                 writes,
                 Acknowledgement.QUORUM,
                 asked.deadline(DEADLINE),
-                false,
+                WritePolicy.FAIL_FAST,
                 response -> responded(
                         calls.get(response.position()),
                         response.partition(),
@@ -248,7 +249,7 @@ final class ShellClient {
                 List.of(Write.toPartition(partition, operation).from(name.hashCode())),
                 Acknowledgement.QUORUM,
                 asked.deadline(DEADLINE),
-                false,
+                WritePolicy.FAIL_FAST,
                 response -> then.accept(response.reply()));
     }
 

@@ -5,6 +5,7 @@ import io.aitta.kv.Commands;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -77,7 +78,7 @@ final class ShellQueue {
                     List.of(write(producer, "rpush", key, item)),
                     Acknowledgement.QUORUM,
                     process.deadline(DEADLINE),
-                    false,
+                    WritePolicy.FAIL_FAST,
                     response -> {
                         if (response.reply() instanceof WriteReply.Done) {
                             acknowledged.add(number);

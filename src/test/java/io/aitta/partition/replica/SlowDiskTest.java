@@ -11,6 +11,7 @@ import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
@@ -144,7 +145,7 @@ class SlowDiskTest extends LiveGroup {
                 List.of(PartitionAccess.Write.toKeys(P, -1, set)),
                 Acknowledgement.QUORUM,
                 System.nanoTime() + TimeUnit.SECONDS.toNanos(10),
-                true,
+                WritePolicy.KEEP_TRYING,
                 written -> response.complete(written.reply()));
         return response.orTimeout(20, TimeUnit.SECONDS);
     }

@@ -30,7 +30,7 @@ public abstract class UnaskedPartitions implements PartitionAccess {
             List<PartitionAccess.Write> all,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean retriesDuringOutage,
+            WritePolicy policy,
             Consumer<Response> observer) {
         throw unexpected("writes");
     }

@@ -7,6 +7,7 @@ import io.aitta.kv.MemoryPartition;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Wait;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Effects;
 import java.util.ArrayList;
@@ -74,7 +75,7 @@ final class LaneJobs {
 
     void push(LaneNode node) {
         var push = Write.toKeys(FIRST, SLOT, Commands.write("rpush", KEY, pushes++));
-        node.lanes.write(List.of(push), Acknowledgement.QUORUM, node.deadline(), false, response -> {});
+        node.lanes.write(List.of(push), Acknowledgement.QUORUM, node.deadline(), WritePolicy.FAIL_FAST, response -> {});
     }
 
     void stop() {

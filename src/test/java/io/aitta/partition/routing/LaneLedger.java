@@ -62,17 +62,17 @@ final class LaneLedger {
 
     static final class Call {
         final String node;
-        final boolean retriesDuringOutage;
+        final boolean keepsTrying;
         final long timeoutNanos;
         long deadlineNanos;
         int connection;
 
-        /** The deadline of a call with {@link #retriesDuringOutage} after its last turn. */
+        /** The deadline of a call with {@link #keepsTrying} after its last turn. */
         long renewedNanos;
 
-        Call(String node, boolean retriesDuringOutage, long nowNanos, long deadlineNanos) {
+        Call(String node, boolean keepsTrying, long nowNanos, long deadlineNanos) {
             this.node = node;
-            this.retriesDuringOutage = retriesDuringOutage;
+            this.keepsTrying = keepsTrying;
             this.timeoutNanos = deadlineNanos - nowNanos;
             this.deadlineNanos = deadlineNanos;
         }
@@ -199,11 +199,11 @@ final class LaneLedger {
             if (item.kind != Kind.WAIT && slots.contains(tag.slot())) {
                 // Without deferrals, a node has one connection, and no kind of call overtakes the node's earlier
                 // writes.
-                int connection = item.call.retriesDuringOutage && world.hasSlowDisks ? -1 : item.call.connection;
+                int connection = item.call.keepsTrying && world.hasSlowDisks ? -1 : item.call.connection;
                 var ofNode = newest.merge(List.of(item.call.node, connection, tag), item, LaneLedger::newer);
                 var ofCall = newest.merge(List.of(item.call, tag), item, LaneLedger::newer);
                 // A call that retries during an outage also takes turns with later calls.
-                var first = item.call.retriesDuringOutage ? ofCall : ofNode;
+                var first = item.call.keepsTrying ? ofCall : ofNode;
                 world.check(first == item, () -> first + " overtook " + item);
             }
         }
@@ -284,7 +284,7 @@ final class LaneLedger {
                         || world.time.nanos()
                                 <= Math.max(item.call.deadlineNanos, item.call.renewedNanos) + LATENESS_NANOS,
                 () -> item + " got its response late");
-        if (item.call.retriesDuringOutage
+        if (item.call.keepsTrying
                 && (reply instanceof WriteReply.Done || reply instanceof WriteReply.Ordered)) {
             item.call.renewedNanos = world.time.nanos() + item.call.timeoutNanos;
         }

@@ -13,6 +13,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.routing.LaneLedger.Call;
@@ -129,7 +130,7 @@ final class LaneNode implements Placements {
                 items.stream().map(item -> writeOf(item).from(call.connection)).toList(),
                 acknowledgement,
                 call.deadlineNanos,
-                call.retriesDuringOutage,
+                call.keepsTrying ? WritePolicy.KEEP_TRYING : WritePolicy.FAIL_FAST,
                 response ->
                         world.ledger.responded(items.get(response.position()), response.weight(), response.reply()));
     }

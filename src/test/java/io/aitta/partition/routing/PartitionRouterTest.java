@@ -29,6 +29,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.transport.NodeRpcClient;
@@ -231,8 +232,8 @@ class PartitionRouterTest {
         var ofOther = new Responses();
         long deadline = deadline(Duration.ofSeconds(1));
         Round.run(() -> {
-            router.write(List.of(script), Acknowledgement.QUORUM, deadline, true, responses);
-            router.write(List.of(other), Acknowledgement.QUORUM, deadline, false, ofOther);
+            router.write(List.of(script), Acknowledgement.QUORUM, deadline, WritePolicy.KEEP_TRYING, responses);
+            router.write(List.of(other), Acknowledgement.QUORUM, deadline, WritePolicy.FAIL_FAST, ofOther);
         });
         var first = remote.get(N2).expectMessageClass(Replica.Write.class);
 
@@ -531,7 +532,7 @@ class PartitionRouterTest {
         var writes = operations.stream()
                 .map(operation -> PartitionAccess.Write.toPartition(partition, operation))
                 .toList();
-        router.write(writes, acknowledgement, deadlineNanos, false, observer);
+        router.write(writes, acknowledgement, deadlineNanos, WritePolicy.FAIL_FAST, observer);
     }
 
     private static void respond(Replica.Write write, long index, String... outcomes) {

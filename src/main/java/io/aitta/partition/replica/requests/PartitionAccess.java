@@ -70,6 +70,41 @@ public interface PartitionAccess {
         FAST
     }
 
+    /** How a lane treats the writes of one call when they cannot proceed at once. */
+    enum WritePolicy {
+        /** For a request whose client has chosen its deadline and can try another node, as at the gRPC port. */
+        FAIL_FAST,
+
+        /**
+         * For a caller that has no other node to try, and no other writes to these partitions in progress: a pipeline
+         * at the Redis port, or a blocking command. The timeout is the node's own, and only detects a lack of progress.
+         */
+        KEEP_TRYING;
+
+        /** Whether the writes are retried until their deadline during an outage, instead of failing at once. */
+        public boolean waitsOutOutage() {
+            return this == KEEP_TRYING;
+        }
+
+        /**
+         * Whether the call lets later calls go first after each log entry that it fills. The timeout of its remaining
+         * writes then starts again.
+         */
+        public boolean takesTurns() {
+            return this == KEEP_TRYING;
+        }
+
+        /** Whether the writes may exceed their deadline while the primary runs {@linkplain Write#hasScript a script}. */
+        public boolean getsOvertime() {
+            return this == KEEP_TRYING;
+        }
+
+        /** Whether the call counts as a connection of its own, whatever the {@link Write#connection} of its writes. */
+        public boolean isOwnConnection() {
+            return this == KEEP_TRYING;
+        }
+    }
+
     sealed interface WriteReply {
         /** The log index of the write; 0 if it was rejected or its outcome is unknown. */
         default long index() {
@@ -256,12 +291,8 @@ public interface PartitionAccess {
      * transfers and splits. They are sent again until their deadline if necessary.
      *
      * @param deadlineNanos on the clock of {@link System#nanoTime()}. The responses come shortly after the deadline at
-     *     the latest, unless {@code retriesDuringOutage} is set and the writes share a batch with
-     *     {@linkplain Write#hasScript a script}
-     * @param retriesDuringOutage whether the writes keep waiting and being retried while this node reaches no majority, instead
-     *     of failing at once. It is for a caller that has no other writes to these partitions in progress, and no other
-     *     node to try. The call then counts as a connection of its own, and its writes take turns with the writes of
-     *     later calls. After each turn, the timeout starts again for the remaining writes
+     *     the latest, unless the policy {@linkplain WritePolicy#getsOvertime grants overtime} or
+     *     {@linkplain WritePolicy#takesTurns renews the timeout}
      * @param observer receives the responses in any order, on any thread, possibly before this method returns; must not
      *     block
      */
@@ -269,11 +300,11 @@ public interface PartitionAccess {
             List<Write> writes,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            boolean retriesDuringOutage,
+            WritePolicy policy,
             Consumer<Response> observer);
 
     /**
-     * Like {@link #write(List, Acknowledgement, long, boolean, Consumer)}, but collects all responses, and returns them
+     * Like {@link #write(List, Acknowledgement, long, WritePolicy, Consumer)}, but collects all responses, and returns them
      * in the order of their writes.
      */
     default CompletionStage<List<Response>> writeAll(
@@ -284,7 +315,7 @@ public interface PartitionAccess {
         var all = new CompletableFuture<List<Response>>();
         var responses = new ConcurrentLinkedQueue<Response>();
         var missing = new AtomicInteger(writes.stream().mapToInt(Write::weight).sum());
-        write(writes, acknowledgement, deadlineNanos, false, response -> {
+        write(writes, acknowledgement, deadlineNanos, WritePolicy.FAIL_FAST, response -> {
             responses.add(response);
             if (missing.addAndGet(-response.weight()) == 0) {
                 all.complete(responses.stream()
@@ -303,7 +334,7 @@ public interface PartitionAccess {
                 List.of(Write.toPartition(partition, operation)),
                 acknowledgement,
                 deadlineNanos,
-                false,
+                WritePolicy.FAIL_FAST,
                 response -> reply.complete(response.reply()));
         return reply;
     }

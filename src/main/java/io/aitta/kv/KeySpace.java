@@ -183,7 +183,7 @@ public final class KeySpace {
             return true;
         } else if (!watched.hasRevision()) {
             return false;
-        } else if (Evaluator.recoveryEpochOf(watched.getRevision()) != Evaluator.recoveryEpochOf(revision)) {
+        } else if (LogTail.recoveryEpochOf(watched.getRevision()) != LogTail.recoveryEpochOf(revision)) {
             // A forced recovery may have undone a write that the client has seen.
             return true;
         }

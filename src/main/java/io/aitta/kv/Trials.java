@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * declare its rows. A trial ends early if it is slow, or needs more memory than a small request gets.
  *
  * @param applied the state of the replica
- * @param announcesExpired see {@link Evaluator#announcingExpired}
+ * @param announcesExpired see {@link EvaluatorSettings#announcesExpired}
  * @param nowMillis the current time in Unix milliseconds, which decides whether keys have expired
  * @param nanos a monotonic clock
  */

@@ -1,9 +1,8 @@
 package io.aitta.kv;
 
-import static java.util.Objects.requireNonNull;
-
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapPool;
+import io.aitta.common.Invariant;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.Change;
@@ -66,6 +65,8 @@ final class Waiters {
         final ByteString id;
         final String node;
         final long epoch;
+
+        /** Invariant: these are exactly the lane's waiters in the queues, so each id is registered at most once. */
         final Map<Integer, Waiter> waiters = new HashMap<>();
 
         /** When the lane's last poll, registration or cancellation was evaluated, by the primary's wall clock. */
@@ -147,6 +148,7 @@ final class Waiters {
 
     /**
      * The queues by key, and then by {@link #queueIdOf}, which is equal for waiters that compete for the same elements.
+     * Invariant: no queue is empty, and each waiter is in one queue for each of its keys.
      */
     private final Map<ByteString, Map<Object, Queue>> queues = new LinkedHashMap<>();
 
@@ -158,7 +160,8 @@ final class Waiters {
 
     /**
      * The queues that have an element for their oldest waiter, but wait for the liveness check of that waiter's lane.
-     * Disjoint from {@link #ready}.
+     * Invariant: disjoint from {@link #ready}. While a queue is held, some lane is asked or {@link #mayResume} is set,
+     * because nothing else would end the wait.
      */
     private final Set<Queue> held = new LinkedHashSet<>();
 
@@ -169,18 +172,26 @@ final class Waiters {
     private boolean mayResume;
 
     private long arrivals;
-    private HeapPool.Charge memory = new HeapPool(Long.MAX_VALUE).newCharge();
 
-    /**
-     * Charges the waiters to a pool. Must be called before the first waiter is added. The caller must {@link #close}
-     * this object to release the charge.
-     */
-    void chargeTo(HeapPool pool) {
+    /** Invariant: the sum of {@link Waiter#bytes}, so it is 0 only if there are no queues. */
+    private final HeapPool.Charge memory;
+
+    /** @param pool is charged for the waiters. The caller must {@link #close} this object to release the charge */
+    Waiters(HeapPool pool) {
         memory = pool.newCharge();
     }
 
     void close() {
         memory.set(0);
+    }
+
+    boolean isEmpty() {
+        return queues.isEmpty();
+    }
+
+    /** Whether some element is held for a waiter whose lane is being asked. */
+    boolean holdsElements() {
+        return !held.isEmpty();
     }
 
     Iterable<Lane> lanes() {
@@ -217,7 +228,9 @@ final class Waiters {
     }
 
     boolean hasAskedLane() {
-        return lanes.values().stream().anyMatch(lane -> lane.isAsked);
+        boolean isAsking = lanes.values().stream().anyMatch(lane -> lane.isAsked);
+        Invariant.check(isAsking || mayResume || held.isEmpty(), "a queue of waiters is held, but no lane is asked");
+        return isAsking;
     }
 
     /**
@@ -236,7 +249,7 @@ final class Waiters {
 
     void add(Lane lane, int id, Operation operation, Blocking blocking, long since) {
         var waiter = new Waiter(lane, id, operation, blocking, since, ++arrivals);
-        lane.waiters.put(id, waiter);
+        Invariant.check(lane.waiters.put(id, waiter) == null, "a waiter is registered twice");
         memory.set(memory.bytes() + waiter.bytes());
         for (var key : blocking.keys()) {
             queues.computeIfAbsent(key, absent -> new LinkedHashMap<>(2))
@@ -256,12 +269,14 @@ final class Waiters {
     }
 
     void remove(Waiter waiter) {
-        waiter.lane().waiters.remove(waiter.id());
+        Invariant.check(waiter.lane().waiters.remove(waiter.id()) == waiter, "a removed waiter was not registered");
         memory.set(memory.bytes() - waiter.bytes());
         for (var key : new LinkedHashSet<>(waiter.blocking().keys())) {
-            var ofKey = requireNonNull(queues.get(key));
-            var queue = requireNonNull(ofKey.get(queueIdOf(waiter)));
-            queue.waiters.remove(waiter);
+            var ofKey = queues.get(key);
+            var queue = ofKey == null ? null : ofKey.get(queueIdOf(waiter));
+            if (ofKey == null || queue == null || !queue.waiters.remove(waiter)) {
+                throw Invariant.broken("a waiter is missing from the queue of one of its keys");
+            }
             mayResume |= held.contains(queue);
             if (queue.waiters.isEmpty()) {
                 ofKey.remove(queueIdOf(waiter));
@@ -272,13 +287,15 @@ final class Waiters {
                 queues.remove(key);
             }
         }
+        Invariant.check(
+                memory.bytes() > 0 || memory.bytes() == 0 && queues.isEmpty() && ready.isEmpty() && held.isEmpty(),
+                "the waiters of %d keys are charged %d bytes",
+                queues.size(),
+                memory.bytes());
     }
 
     /** Notes the changes of an operation, which may have made elements available. */
     void changed(List<Change> changes) {
-        if (queues.isEmpty()) {
-            return;
-        }
         for (var change : changes) {
             for (var queue : queuesOf(change)) {
                 if (held.remove(queue) || queue.mayBeUnblockedBy(change)) {
@@ -298,7 +315,10 @@ final class Waiters {
         return affected;
     }
 
-    /** The waiter to try next; null if none can succeed. The caller must call {@link #served}, {@link #foundNothing} or {@link #hold}. */
+    /**
+     * The waiter to try next; null if none can succeed. The caller must call {@link #served}, {@link #foundNothing} or
+     * {@link #hold}.
+     */
     @Nullable
     Waiter next() {
         return ready.isEmpty() ? null : nextQueue().waiters.first();
@@ -308,12 +328,13 @@ final class Waiters {
         return ready.iterator().next();
     }
 
-    /** Removes the {@link #next} waiter. */
-    void served() {
+    /** Removes the {@link #next} waiter. Invariant: no other waiter is served, so the oldest always goes first. */
+    void served(Waiter waiter) {
+        Invariant.check(next() == waiter, "a waiter is served out of turn");
         var queue = nextQueue();
         queue.hasBacklog = true;
         queue.urgentWaiters = Math.max(0, queue.urgentWaiters - 1);
-        remove(queue.waiters.first());
+        remove(waiter);
     }
 
     void foundNothing() {
@@ -344,7 +365,7 @@ final class Waiters {
             lanes.values().forEach(other -> other.isAsked |= !other.waiters.isEmpty() && isStale.test(other));
         }
         ready.remove(queue);
-        held.add(queue);
+        Invariant.check(held.add(queue), "a queue of waiters was both ready and held");
         return true;
     }
 

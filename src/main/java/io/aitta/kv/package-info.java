@@ -1,7 +1,7 @@
 /**
  * The data model, as pure functions. Start with {@link io.aitta.kv.Evaluator}, which runs operations on the primary and
  * produces log entries. Each operation is a function over a {@code KeySpace}. {@link io.aitta.kv.rows.RowLayout} turns an
- * entry into the rows that every replica writes, and {@link io.aitta.kv.SessionTable} deduplicates retries.
+ * entry into the rows that every replica writes, and {@code Deduplicator} recognizes retries.
  *
  * <p>This package evaluates operations. The subpackages are:
  *
@@ -14,7 +14,7 @@
  *
  * <p>Keys expire by the time in the log entries, which is the primary's clock, kept within 5 s of the clocks of most
  * nodes. An expired key reads as missing at once; {@code ExpirySweeper} removes it later by an ordinary write. Writers
- * cannot outrun that: for each expiry time that they write, {@code Evaluator} removes two expired keys before it takes
+ * cannot outrun that: for each expiry time that they write, {@code ExpiryDebt} removes two expired keys before it takes
  * further expiry times. Fields of hashes expire the same way: a key has one entry in the index, at the earliest of its
  * times ({@code Expiry}).
  *
@@ -49,7 +49,10 @@
  *   <li>Which rows a log entry writes: {@code RowLayout}.
  *   <li>The time of an operation: {@code LogClock}.
  *   <li>Whether a key that Redis's WATCH found missing has existed since: {@code RemovalHistory}.
- *   <li>Which blocked client gets an element: {@code Waiters}.
+ *   <li>Which blocked client gets an element: {@code Waiters}; when it is served and told, {@code WaiterService}.
+ *   <li>What fits into a log entry: {@code EntryBuilder}; in which order, {@code RequestEvaluator}.
+ *   <li>Which exceptions fail one request, and which stop the replica: {@code OperationRunner}.
+ *   <li>Which write sessions a partition keeps: {@code SessionTable}; which are on the heap, {@code SessionCache}.
  * </ul>
  */
 package io.aitta.kv;

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A primary pops only for nodes that are alive, and takes back what a node could not give to its client. */
 class AskedLanesTest {
     private final MemoryPartition store = new MemoryPartition(1024, 8 << 20);
-    private final Evaluator evaluator = store.newEvaluator().onNode("own");
+    private final Evaluator evaluator = store.evaluator().onNode("own").build();
     private final Map<String, Long> epochs = new HashMap<>();
 
     /** The nodes whose polls were answered without a delivery. */

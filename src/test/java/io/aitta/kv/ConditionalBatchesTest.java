@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 /** The batches of a lane that has no outcomes yet, in a partition that keeps two sessions. */
 class ConditionalBatchesTest {
     private final MemoryPartition store = new MemoryPartition(2, 8 << 20);
-    private final Evaluator evaluator = store.newEvaluator();
+    private final Evaluator evaluator = store.evaluator().build();
     private long nowMillis;
 
     @Test

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 /** An evaluator for which every attempt that must not wait misses the caches, after it has written. */
 class DeferralTest implements Deferral {
     private final MemoryPartition store = new MemoryPartition(1024, 8 << 20);
-    private final Evaluator evaluator = store.newEvaluator().deferring(this);
+    private final Evaluator evaluator = store.evaluator().deferring(this).build();
     private int loads;
     private boolean isLoaded;
 

@@ -287,8 +287,7 @@ class EvaluatorTest {
                 throw new AssertionError(evidence);
             }
         };
-        return new Evaluator(
-                rows, ApplyStateRecord.getDefaultInstance(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0));
+        return new EvaluatorBuilder(rows, ApplyStateRecord.getDefaultInstance()).build();
     }
 
     private static boolean succeeded(List<Outcome> outcomes) {

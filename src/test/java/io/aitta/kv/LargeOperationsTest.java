@@ -25,7 +25,11 @@ class LargeOperationsTest {
     }
 
     private static Evaluator evaluatorOf(MemoryState state) {
-        return new Evaluator(state, state.applied.build(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0));
+        return evaluatorOf(state, new WorkMemory(Long.MAX_VALUE));
+    }
+
+    private static Evaluator evaluatorOf(MemoryState state, WorkMemory memory) {
+        return new EvaluatorBuilder(state, state.applied.build()).sharing(memory).build();
     }
 
     private static Evaluator.Result evaluate(Evaluator evaluator, SessionStamp stamp, Object... command) {
@@ -65,8 +69,8 @@ class LargeOperationsTest {
     void onlyLargeWritesWaitForTheLargeWritesOfOtherPartitions() {
         var memory = new WorkMemory(1);
         var busyState = new MemoryState();
-        var busy = evaluatorOf(busyState).sharing(memory);
-        var other = evaluatorOf(new MemoryState()).sharing(memory);
+        var busy = evaluatorOf(busyState, memory);
+        var other = evaluatorOf(new MemoryState(), memory);
         Object[] large = {"rpush", "k", ITEM, ITEM, ITEM};
 
         var pending = evaluate(busy, null, large);

@@ -50,7 +50,7 @@ class LogClockTest {
 
     @Test
     void timeHasTheMicrosecondsOfTheWallClock() {
-        var evaluator = new Evaluator(state, state.applied.build(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0));
+        var evaluator = new EvaluatorBuilder(state, state.applied.build()).build();
         var request = List.of(new Evaluator.Request(null, List.of(Commands.write("time"))));
 
         var times = Stream.of(123, 456, 300, 1_789)

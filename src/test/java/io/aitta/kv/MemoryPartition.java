@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.HeapPool;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
@@ -21,7 +22,7 @@ public final class MemoryPartition {
         this.maxBytes = maxBytes;
     }
 
-    public Evaluator newEvaluator() {
+    public EvaluatorBuilder evaluator() {
         var usual = SessionTable.Limits.DEFAULT;
         var limits = new SessionTable.Limits(
                 maxSessions,
@@ -30,7 +31,7 @@ public final class MemoryPartition {
                 usual.outcomes(),
                 usual.bytesPerSession(),
                 maxBytes);
-        return new Evaluator(state, state.applied.build(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0), limits);
+        return new EvaluatorBuilder(state, state.applied.build()).withSessionLimits(limits);
     }
 
     public Effects apply(byte[] entry) {
@@ -74,9 +75,8 @@ public final class MemoryPartition {
 
     /** The number of deliveries that are kept for a lane. */
     public int deliveriesFor(ByteString lane) {
-        return new SessionTable(state, slots(), 0, SessionTable.Limits.DEFAULT)
-                .deliveries(lane, 0)
-                .size();
+        var sessions = new SessionTable(state, slots(), 0, SessionTable.Limits.DEFAULT, new HeapPool(Long.MAX_VALUE));
+        return new Mailboxes(sessions).deliveries(lane, 0).size();
     }
 
     /** For planting a bug. */

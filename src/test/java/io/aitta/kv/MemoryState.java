@@ -65,7 +65,7 @@ public final class MemoryState implements RowReader {
     /** How far the monotonic clock advances whenever it is read. */
     long tickNanos;
 
-    /** See {@link Evaluator#announcingExpired}. */
+    /** See {@link EvaluatorSettings#announcesExpired}. */
     boolean announcesExpired;
 
     private long nanos;
@@ -97,9 +97,11 @@ public final class MemoryState implements RowReader {
     /** Evaluates one entry, and leaves it uncommitted. */
     List<Outcome> evaluate(long nowMillis, List<byte[]> operations) {
         if (evaluator == null) {
-            evaluator = new Evaluator(
-                            this, applied.build(), new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos), limits)
-                    .announcingExpired(() -> announcesExpired);
+            evaluator = new EvaluatorBuilder(this, applied.build())
+                    .timedBy(new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos))
+                    .withSessionLimits(limits)
+                    .announcingExpired(() -> announcesExpired)
+                    .build();
         }
         var result = evaluator.evaluate(operations, nowMillis, SizeLimits.BATCH);
         assertThat(result.bugs()).isEmpty();

@@ -29,7 +29,19 @@ class NodeMemoryTest {
 
     private final class Partition {
         final MemoryPartition store = new MemoryPartition(1024, 8 << 20);
-        final Evaluator evaluator = store.newEvaluator().chargedTo(heap).sharing(largeWrites);
+        final Evaluator evaluator;
+
+        Partition() {
+            this(false);
+        }
+
+        Partition(boolean isEssential) {
+            evaluator = store.evaluator()
+                    .chargedTo(heap)
+                    .sharing(largeWrites)
+                    .essential(isEssential)
+                    .build();
+        }
 
         Evaluator.Result evaluate(byte[] operation) {
             return evaluator.evaluate(List.of(operation), 1, SizeLimits.BATCH);
@@ -86,8 +98,8 @@ class NodeMemoryTest {
     void unloadingSessionsChangesNoEntryAndNoOutcome() {
         var random = new Random(1);
         var stores = List.of(new MemoryPartition(5, 8 << 20), new MemoryPartition(5, 8 << 20));
-        var loaded = stores.get(0).newEvaluator();
-        var unloading = stores.get(1).newEvaluator().chargedTo(new HeapBudget(share -> 0));
+        var loaded = stores.get(0).evaluator().build();
+        var unloading = stores.get(1).evaluator().chargedTo(new HeapBudget(share -> 0)).build();
         var uncommitted = new ArrayDeque<byte[]>();
         long nowMillis = 1;
         for (int step = 0; step < 2_000; step++) {
@@ -149,8 +161,7 @@ class NodeMemoryTest {
         assertThat(results.get(99).isStarved()).isTrue();
         assertThat(partitions.get(0).evaluator.mayOverlap()).isFalse();
         assertThat(new Partition().run(increment(1)).hasIncrement()).isTrue();
-        var essential = new Partition();
-        essential.evaluator.essential(true);
+        var essential = new Partition(true);
         assertThat(essential.run(medium).hasRedis()).isTrue();
 
         for (int i = 0; i < partitions.size(); i++) {

@@ -35,9 +35,10 @@ class WatchedKeysTest {
         }
 
         void failOver(long recoveryEpoch) {
-            evaluator = new Evaluator(state, state.applied.build(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0))
+            evaluator = new EvaluatorBuilder(state, state.applied.build())
                     .recordingRemovalsIn(history)
-                    .inRecoveryEpoch(recoveryEpoch);
+                    .inRecoveryEpoch(recoveryEpoch)
+                    .build();
         }
 
         /** Returns the last outcome. */

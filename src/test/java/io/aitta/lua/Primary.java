@@ -4,10 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.kv.Evaluator;
+import io.aitta.kv.EvaluatorBuilder;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.Operations;
-import io.aitta.kv.TimeLimit;
 import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Operation;
@@ -33,10 +32,7 @@ final class Primary {
                 .setMaxNameBytes(100)
                 .setMaxValueBytes(1 << 19);
         var request = RedisRequest.newBuilder().setTable(table).addCommands(command);
-        var result = new Evaluator(
-                        new MemoryState(),
-                        ApplyStateRecord.getDefaultInstance(),
-                        new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0))
+        var result = new EvaluatorBuilder(new MemoryState(), ApplyStateRecord.getDefaultInstance()).build()
                 .evaluate(
                         List.of(Operations.encode(Operation.newBuilder().setRedis(request), null)),
                         1_000_000,

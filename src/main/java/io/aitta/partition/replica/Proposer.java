@@ -6,7 +6,9 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Evaluator;
+import io.aitta.kv.EvaluatorSettings;
 import io.aitta.kv.Operations;
+import io.aitta.kv.SessionTable;
 import io.aitta.kv.TimeLimit;
 import io.aitta.kv.WorkMemory;
 import io.aitta.metrics.WriteStages;
@@ -242,16 +244,19 @@ class Proposer {
     private Evaluator evaluatorFor(Status status) {
         if (evaluator == null) {
             ReplicaStore store = local.store();
-            evaluator = new Evaluator(store.rows(), store.applyState(), timeLimit)
-                    .onNode(status.primary().orElseThrow().value())
-                    .sharing(local.writeMemory)
-                    .deferring(coldWrites)
-                    .recordingRemovalsIn(local.removals)
-                    .chargedTo(local.heap)
-                    .essential(local.id().equals(PartitionId.META))
-                    .countingSubscribers(local::subscribersOf)
-                    .announcingExpired(local::announcesExpired)
-                    .inRecoveryEpoch(status.term().recoveryEpoch());
+            var settings = new EvaluatorSettings(
+                    status.primary().orElseThrow().value(),
+                    status.term().recoveryEpoch(),
+                    local.id().equals(PartitionId.META),
+                    timeLimit,
+                    SessionTable.Limits.DEFAULT,
+                    local.heap,
+                    local.writeMemory,
+                    local.removals,
+                    coldWrites,
+                    local::subscribersOf,
+                    local::announcesExpired);
+            evaluator = new Evaluator(store.rows(), store.applyState(), settings);
         }
         term = status.term();
         return evaluator;

@@ -86,10 +86,11 @@ final class LanePrimary {
     }
 
     private Evaluator newEvaluator() {
-        return store.newEvaluator()
+        return store.evaluator()
                 .onNode(world.planted == LaneBug.POPS_FOR_SILENT_NODE ? LaneJobs.MORTAL_NODE : "n1")
                 .deferring(world.hasSlowDisks ? new SlowDisk() : Deferral.NEVER)
-                .chargedTo(world.heap);
+                .chargedTo(world.heap)
+                .build();
     }
 
     /** Any operation may miss the caches, however often its rows were loaded, and also after it has written. */

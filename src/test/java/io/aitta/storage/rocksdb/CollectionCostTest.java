@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.Evaluator;
-import io.aitta.kv.TimeLimit;
+import io.aitta.kv.EvaluatorBuilder;
 import io.aitta.proto.v1.RedisReply;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -44,7 +44,7 @@ class CollectionCostTest {
         engine = Engine.open(directory, 32 << 20, 64 << 20, new Corruption());
         replica = RocksStore.open(engine, Duration.ofSeconds(5)).replica(new PartitionId("t", 1, 0));
         evaluator =
-                new Evaluator(replica.rows(), replica.applyState(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0));
+                new EvaluatorBuilder(replica.rows(), replica.applyState()).build();
         engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
     }
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Evaluator;
-import io.aitta.kv.TimeLimit;
+import io.aitta.kv.EvaluatorBuilder;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.SlotRanges;
 import java.util.List;
@@ -16,7 +16,7 @@ public final class Entries {
 
     /** Evaluates operations as the store's next entry, without applying it. */
     public static Evaluator.Result evaluate(ReplicaStore store, long nowMillis, List<byte[]> operations) {
-        var result = new Evaluator(store.rows(), store.applyState(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0))
+        var result = new EvaluatorBuilder(store.rows(), store.applyState()).build()
                 .evaluate(operations, nowMillis, Long.MAX_VALUE);
         assertThat(result.bugs()).isEmpty();
         assertThat(result.outcomes()).hasSameSizeAs(operations);

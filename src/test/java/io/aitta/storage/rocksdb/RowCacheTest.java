@@ -11,9 +11,8 @@ import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
-import io.aitta.kv.Evaluator;
+import io.aitta.kv.EvaluatorBuilder;
 import io.aitta.kv.Operations;
-import io.aitta.kv.TimeLimit;
 import io.aitta.kv.Trials;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowReader;
@@ -163,7 +162,7 @@ class RowCacheTest {
         store.flush();
         // One evaluator for all rounds, because a new one reads the sessions with an iterator.
         var evaluator =
-                new Evaluator(replica.rows(), replica.applyState(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0));
+                new EvaluatorBuilder(replica.rows(), replica.applyState()).build();
         long before = 0;
         for (int i = 0; i < 300; i++) {
             // The first reads earn the first load.

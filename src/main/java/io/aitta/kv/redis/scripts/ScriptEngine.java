@@ -2,6 +2,7 @@ package io.aitta.kv.redis.scripts;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.redis.DataCommands;
@@ -88,7 +89,7 @@ final class ScriptEngine {
         try {
             reply = sandbox.run(limitNanos, this::evaluate);
         } catch (RuntimeException aborted) {
-            throw miss == null ? aborted : miss;
+            throw miss == null || aborted instanceof Invariant.Broken ? aborted : miss;
         }
         if (miss != null) {
             throw miss;

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Evaluator;
+import io.aitta.kv.EvaluatorBuilder;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.Operations;
-import io.aitta.kv.TimeLimit;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Operation;
@@ -25,8 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Scripts as the primary runs them. */
 class ScriptEngineTest {
-    private final Evaluator evaluator = new Evaluator(
-            new MemoryState(), ApplyStateRecord.getDefaultInstance(), new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0));
+    private final Evaluator evaluator = new EvaluatorBuilder(new MemoryState(), ApplyStateRecord.getDefaultInstance()).build();
     private final TableSettings.Builder table = TableSettings.newBuilder()
             .setMaxKeyBytes(100)
             .setMaxNameBytes(100)

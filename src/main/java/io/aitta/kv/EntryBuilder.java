@@ -1,0 +1,272 @@
+package io.aitta.kv;
+
+import com.google.protobuf.Parser;
+import io.aitta.common.Invariant;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Published;
+import io.aitta.proto.record.v1.SessionUpdate;
+import java.util.List;
+
+/**
+ * The log entry that is being filled: it collects the writes of operations, and decides what still fits. An operation
+ * goes in by {@link #execute} and then {@link #keep}, so that its size is known before the entry accepts it.
+ *
+ * <p>Guarantee: the operation of an otherwise empty entry always fits. So every request makes progress, however large
+ * its operations are. Not thread-safe.
+ */
+final class EntryBuilder {
+    /** @param maxBytes the target size, which {@link Evaluator#evaluate(List, long, long, int)} explains */
+    record Capacity(long maxBytes, int maxOperations) {}
+
+    private final LogTail before;
+    private final Capacity capacity;
+    private final WorkMemory.Claim claim;
+    private final MeteredRows rows;
+    private final KeySpace keys;
+    private final OperationRunner runner;
+    private final Waiters waiters;
+    private final long timestampMillis;
+    private final Effects.Builder effects = Effects.newBuilder();
+
+    /** The number of operations of requests that have an outcome in this entry. */
+    private int operations;
+
+    /**
+     * The size of this entry's outcomes, which stay in memory until the commit, plus the overhead of its session
+     * records.
+     */
+    private long outcomeBytes;
+
+    private boolean hasDelivery;
+    private boolean hasRemoval;
+
+    /**
+     * @param keys the primary's view of the partition as of {@code before}
+     * @param claim the claim of the rows of {@code keys}, which the entry then owns
+     * @param waiters are told about the writes that the entry keeps
+     */
+    EntryBuilder(
+            LogTail before,
+            Capacity capacity,
+            KeySpace keys,
+            WorkMemory.Claim claim,
+            OperationRunner runner,
+            Waiters waiters) {
+        this.before = before;
+        this.capacity = capacity;
+        this.keys = keys;
+        this.claim = claim;
+        this.runner = runner;
+        this.waiters = waiters;
+        rows = keys.rows();
+        timestampMillis = keys.clockMillis();
+    }
+
+    /** See {@link LogTail#position}. */
+    long position() {
+        return before.nextPosition();
+    }
+
+    SlotRange slots() {
+        return before.slots();
+    }
+
+    /** The time at which the entry was begun, and at which all its sessions count as used. */
+    long timestampMillis() {
+        return timestampMillis;
+    }
+
+    /** The effects that are not changes of keys can be added here. */
+    Effects.Builder effects() {
+        return effects;
+    }
+
+    /** Parses bytes that have come from the store. */
+    <T> T parse(Parser<T> parser, byte[] bytes) {
+        return rows.parse(parser, bytes);
+    }
+
+    // ---- the current operation ----------------------------------------------------------------------------------
+
+    /** See {@link OperationRunner#run}. */
+    Execution execute(Operation operation, boolean mayDefer) {
+        var execution = runner.run(operation, mayDefer);
+        if (!(execution instanceof Execution.Ran) && isEmpty()) {
+            // Release the memory now, or two large operations could each hold what the other needs.
+            claim.close();
+        }
+        return execution;
+    }
+
+    /** A view of the changes of the current operation. */
+    List<Change> ownChanges() {
+        return keys.ownChanges();
+    }
+
+    boolean hasWritten() {
+        return keys.hasWritten();
+    }
+
+    /** Whether the current operation has taken so long that its request would time out if it had to run again. */
+    boolean isOperationSlow() {
+        return rows.isOperationSlow();
+    }
+
+    /** Whether the current operation, if it may stop at any point, has had a reason to stop early. */
+    boolean shouldYield() {
+        return keys.shouldYield();
+    }
+
+    void rollBack() {
+        keys.rollBack();
+    }
+
+    /** Keeps the writes of the current operation, without checking that they fit. */
+    void commit() {
+        if (!waiters.isEmpty()) {
+            waiters.changed(keys.ownChanges());
+        }
+        keys.commit();
+    }
+
+    // ---- outcomes -----------------------------------------------------------------------------------------------
+
+    /** Adds the outcome of an operation that has no writes, if it fits. */
+    Verdict answer(Outcome outcome) {
+        return answer(outcome.toByteArray());
+    }
+
+    Verdict answer(byte[] outcome) {
+        return admit(outcome.length) ? new Verdict.Answered(outcome, false) : Delayed.ENTRY_FULL;
+    }
+
+    /** The verdict for an operation that has failed or was delayed. */
+    Verdict answerUnsuccessful(Execution execution) {
+        return execution instanceof Delayed delayed ? delayed : answer(((Execution.Failed) execution).rejection());
+    }
+
+    /**
+     * Adds the writes of the current operation and its outcome if they fit, and undoes the writes otherwise.
+     *
+     * @param overheadBytes what the caller is going to add to the entry for this operation, apart from the outcome
+     * @return whether they fit
+     */
+    boolean keep(byte[] outcome, int overheadBytes) {
+        boolean fits = admit((long) outcome.length + overheadBytes);
+        if (fits) {
+            commit();
+        } else {
+            rollBack();
+        }
+        return fits;
+    }
+
+    private boolean admit(long moreBytes) {
+        long bytes = outcomeBytes + moreBytes;
+        // A slow script may exceed the target size, because its request would time out if it had to run again in the
+        // next entry.
+        long limit = isOperationSlow() ? Math.max(capacity.maxBytes, 2L * rows.maxBytes()) : capacity.maxBytes;
+        if (!isEmpty() && rows.logBytes() + bytes > limit) {
+            return false;
+        }
+        outcomeBytes = bytes;
+        operations++;
+        return true;
+    }
+
+    /** Counts the bytes that the session of a lane adds to the entry. */
+    void countSessionOverhead(int bytes) {
+        outcomeBytes += bytes;
+    }
+
+    /** Counts the result of a waiter. */
+    void countDelivery(byte[] outcome) {
+        hasDelivery = true;
+        outcomeBytes += outcome.length + SessionTable.OUTCOME_OVERHEAD;
+    }
+
+    /** Records that the entry begins with a removal of expired keys that has done some work. */
+    void countRemoval() {
+        hasRemoval = true;
+    }
+
+    // ---- the size -----------------------------------------------------------------------------------------------
+
+    boolean isEmpty() {
+        return !hasOutcomes() && !hasRemoval;
+    }
+
+    boolean hasOutcomes() {
+        return operations > 0 || hasDelivery;
+    }
+
+    boolean hasDelivery() {
+        return hasDelivery;
+    }
+
+    boolean hasRemoval() {
+        return hasRemoval;
+    }
+
+    boolean isFull() {
+        return operations >= capacity.maxOperations || rows.isExhausted() || bytes() > capacity.maxBytes;
+    }
+
+    /** The size of the changes and outcomes so far, including the changes of the current operation. */
+    long bytes() {
+        return rows.logBytes() + outcomeBytes;
+    }
+
+    // ---- the end ------------------------------------------------------------------------------------------------
+
+    /**
+     * A complete entry.
+     *
+     * @param tail the partition's state after the entry
+     * @param pending what later entries need from this one until the store has applied it
+     * @param bugs see {@link OperationRunner#bugs}
+     */
+    record Built(Effects.Builder effects, LogTail tail, PendingEntries.Entry pending, List<RuntimeException> bugs) {}
+
+    /** All changes of the entry. */
+    List<Change> changes() {
+        return keys.changes();
+    }
+
+    /**
+     * Completes the entry with the changes of the sessions.
+     *
+     * @param endMillis the time in the log, which operations may have advanced beyond {@link #timestampMillis}
+     */
+    Built build(SessionTable sessions, long endMillis) {
+        runner.checkNoneIsOpen();
+        Invariant.check(
+                keys.revision() >= before.revision(),
+                "an entry lowers the revision from %d to %d",
+                before.revision(),
+                keys.revision());
+        List<SessionUpdate> updates = sessions.takeUpdates();
+        effects.setTimestampMillis(endMillis)
+                .setRevision(keys.revision())
+                .setSessionFloorMillis(sessions.floorMillis())
+                .addAllChanges(keys.changes())
+                .addAllSessions(updates);
+        if (!keys.published().isEmpty()) {
+            effects.setPublished(Published.newBuilder().setSequence(position()).addAllMessages(keys.published()));
+        }
+        return new Built(
+                effects,
+                new LogTail(slots(), position(), keys.revision(), keys.mayHoldCollections(), keys.following()),
+                new PendingEntries.Entry(rows.batch(), rows.rowBytes() + outcomeBytes, claim, updates),
+                runner.bugs());
+    }
+
+    /** Releases the memory of an entry that will not be built. */
+    void abandon() {
+        claim.close();
+    }
+}

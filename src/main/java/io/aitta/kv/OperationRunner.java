@@ -1,0 +1,111 @@
+package io.aitta.kv;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.common.collect.Iterables;
+import io.aitta.common.Exceptions;
+import io.aitta.common.Invariant;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.lua.Limits;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Runs the operations of one entry, each completely or not at all, and turns their exceptions into an
+ * {@link Execution}. So a bug in an operation fails only that request.
+ *
+ * <p>Two exceptions pass, because they say nothing about the operation: {@link RowReader.Failure} and
+ * {@link Invariant.Broken}. After either one, the state of the evaluator cannot be trusted, and its replica must stop.
+ */
+final class OperationRunner {
+    private final KeySpace keys;
+    private final Deferral deferral;
+    private final long position;
+    private final boolean rejectsGrowth;
+    private final List<RuntimeException> bugs = new ArrayList<>(0);
+
+    /**
+     * @param position the entry's {@link LogTail#position}
+     * @param rejectsGrowth whether a disk is nearly full
+     */
+    OperationRunner(KeySpace keys, Deferral deferral, long position, boolean rejectsGrowth) {
+        this.keys = keys;
+        this.deferral = deferral;
+        this.position = position;
+        this.rejectsGrowth = rejectsGrowth;
+    }
+
+    /** @param mayDefer whether to delay the operation instead of waiting for a slow disk */
+    Execution run(Operation operation, boolean mayDefer) {
+        checkNoneIsOpen();
+        keys.begin(Operations.maxBytes(operation));
+        var execution = mayDefer ? attemptWithoutWaiting(operation) : attempt(operation);
+        if (!(execution instanceof Execution.Ran)) {
+            keys.rollBack();
+        }
+        return execution;
+    }
+
+    /** Invariant: the writes of an operation are committed or rolled back before the entry continues or ends. */
+    void checkNoneIsOpen() {
+        Invariant.check(!keys.hasWritten(), "the writes of an operation were neither committed nor rolled back");
+    }
+
+    /** The unexpected exceptions of the operations so far. These operations were rejected. */
+    List<RuntimeException> bugs() {
+        return bugs;
+    }
+
+    private Execution attemptWithoutWaiting(Operation operation) {
+        try {
+            return deferral.withoutWaiting(() -> attempt(operation));
+        } catch (RowReader.NotCached cold) {
+            return Delayed.COLD_ROWS;
+        }
+    }
+
+    private Execution attempt(Operation operation) {
+        try {
+            var outcome = outcomeOf(operation);
+            return outcome.hasRejected() ? new Execution.Failed(outcome) : new Execution.Ran(outcome);
+        } catch (Rejected rejected) {
+            return new Execution.Failed(rejected.outcome());
+        } catch (MeteredRows.LimitExceeded exceeded) {
+            return failed(exceeded.reason, exceeded.getMessage());
+        } catch (Limits.Exceeded exceeded) {
+            return failed(ErrorReason.REQUEST_TOO_LARGE, Exceptions.messageOf(exceeded));
+        } catch (WorkMemory.Exhausted busy) {
+            return Delayed.NO_WORK_MEMORY;
+        } catch (WrongPartition foreignKey) {
+            return failed(ErrorReason.WRONG_PARTITION, WrongPartition.describe(keys.slots()));
+        } catch (RowReader.Failure | Invariant.Broken notOfTheOperation) {
+            throw notOfTheOperation;
+        } catch (RuntimeException bug) {
+            bugs.add(bug);
+            return failed(ErrorReason.INTERNAL, "the operation failed and had no effect: " + bug);
+        }
+    }
+
+    private Outcome outcomeOf(Operation operation) throws Rejected {
+        if (rejectsGrowth && Operations.adds(operation)) {
+            keys.requireDiskSpace();
+        }
+        var outcome = Outcome.newBuilder();
+        OperationType.of(operation).action().run(operation, keys, outcome);
+        if (operation.hasWait() && !keys.ownChanges().isEmpty()) {
+            // The last change is that of the source key. If the pop has deleted the key, the change has the
+            // key's expiry time only as the time of the stale expiry index entry.
+            var source = requireNonNull(Iterables.getLast(keys.ownChanges()));
+            outcome.setSourceExpiresAtMillis(
+                    Math.max(source.getExpiresAtMillis(), source.getStaleExpiryMillis()));
+        }
+        return outcome.setPublishedIn(keys.hasPublished() ? position : 0).build();
+    }
+
+    private static Execution failed(ErrorReason reason, String message) {
+        return new Execution.Failed(Rejected.outcome(reason, message));
+    }
+}

@@ -1,0 +1,290 @@
+package io.aitta.kv;
+
+import com.google.common.collect.Iterables;
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.redis.Blocking;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.types.Expiry;
+import io.aitta.proto.record.v1.Deliveries;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RememberedOutcome;
+import io.aitta.proto.record.v1.Wait;
+import io.aitta.proto.record.v1.Waiting;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * Runs the blocking commands of a partition. A command that finds nothing becomes one of the {@link Waiters}, which
+ * decide whose turn it is. The operation that makes an element available serves the oldest waiter in the same entry,
+ * unless the waiter's node must first show that it is alive. The result stays in the {@link Mailboxes} until the
+ * waiter's lane has polled it.
+ *
+ * <p>Guarantee: a waiter is served at most once, because its result is in the same entry as its pop, and a waiter whose
+ * result is in the mailbox cannot register again. Not thread-safe.
+ */
+final class WaiterService {
+    /**
+     * The outcome that a waiter gets instead of a result while its lane's mailbox or the node's memory is full. For
+     * example, one large stream entry can wake thousands of readers. The waiters register again, and get their results
+     * batch by batch.
+     */
+    private static final byte[] TRY_AGAIN = Outcome.newBuilder()
+            .setWaiting(Waiting.getDefaultInstance())
+            .build()
+            .toByteArray();
+
+    private static final Outcome CANCELED =
+            Outcome.newBuilder().setCanceled(true).build();
+
+    /** A lane that has not been heard from for this long is considered gone, and its waiters are forgotten. */
+    private static final long LANE_TIMEOUT_MILLIS = 30_000;
+
+    private final Waiters waiters;
+    private final Mailboxes mailboxes;
+    private final String ownNode;
+    private final Predicate<Waiters.Lane> isStale = this::isStale;
+
+    /**
+     * The primary's wall clock when it last evaluated or was polled, in Unix milliseconds. Unlike the {@link LogClock},
+     * it keeps advancing while the time in the log is ahead of the wall clock.
+     */
+    private long wallClockMillis;
+
+    /** @param ownNode the primary's own node, whose lanes are never asked whether they are alive */
+    WaiterService(Waiters waiters, Mailboxes mailboxes, String ownNode) {
+        this.waiters = waiters;
+        this.mailboxes = mailboxes;
+        this.ownNode = ownNode;
+    }
+
+    /** Sets the wall clock, and forgets the lanes that are gone. */
+    void advanceTo(long nowMillis) {
+        wallClockMillis = nowMillis;
+        waiters.removeIf(lane -> nowMillis - lane.heardMillis > LANE_TIMEOUT_MILLIS);
+    }
+
+    // ---- registering --------------------------------------------------------------------------------------------
+
+    /**
+     * Runs a blocking command and registers it as a waiter if it finds nothing, or cancels a waiter. Registering the
+     * same waiter again has no effect.
+     */
+    Verdict add(Operation operation, boolean mayDefer, EntryBuilder entry) {
+        var wait = operation.hasWait() ? operation.getWait() : operation.getCancel();
+        var verdict = registerOrCancel(operation, wait, mayDefer, entry);
+        if (verdict instanceof Verdict.Answered) {
+            mailboxes.acknowledge(wait.getLane(), wait.getDeliveredBelow(), entry.timestampMillis());
+        }
+        return verdict;
+    }
+
+    private Verdict registerOrCancel(Operation operation, Wait wait, boolean mayDefer, EntryBuilder entry) {
+        var lane = waiters.heardFrom(wait, entry.position(), wallClockMillis);
+        long since = wait.getSince() == 0 ? entry.position() : wait.getSince();
+        var registered = lane.waiters.get(wait.getWaiter());
+        if (registered != null && operation.hasWait() || hasResult(lane, wait)) {
+            return entry.answer(waiting(lane, since));
+        }
+        if (operation.hasCancel()) {
+            if (registered != null) {
+                waiters.remove(registered);
+            }
+            return entry.answer(CANCELED);
+        }
+        // This operation shows that its lane is alive, which may release elements that were held for older waiters.
+        // Serve those waiters first.
+        return serve(entry) ? runOrBlock(operation, lane, since, mayDefer, entry) : Delayed.ENTRY_FULL;
+    }
+
+    private boolean hasResult(Waiters.Lane lane, Wait wait) {
+        return Iterables.any(
+                mailboxes.deliveries(lane.id, wait.getDeliveredBelow()),
+                delivery -> delivery.getItem() == wait.getWaiter());
+    }
+
+    private Verdict runOrBlock(Operation operation, Waiters.Lane lane, long since, boolean mayDefer, EntryBuilder entry) {
+        var execution = entry.execute(operation, mayDefer);
+        if (!(execution instanceof Execution.Ran ran)) {
+            return entry.answerUnsuccessful(execution);
+        }
+        boolean foundNothing = foundNothing(ran.outcome());
+        // Only a command that has replied nil or has written is known to have valid arguments, which blocking() parses.
+        var blocking = foundNothing || entry.hasWritten()
+                ? DataCommands.blocking(operation.getRedis().getCommands(0))
+                : Optional.<Blocking>empty();
+        if (blocking.isPresent() && waiters.isOutOfTurn(blocking.get(), since, entry.ownChanges())) {
+            entry.rollBack();
+        } else if (blocking.isEmpty() || !foundNothing) {
+            return keep(ran.outcome(), entry);
+        }
+        if (waiters.isFull()) {
+            entry.rollBack();
+            return entry.answer(Rejected.outcome(
+                    ErrorReason.OVERLOADED,
+                    "blocked commands have used up their share of the primary's heap; block on fewer keys"));
+        }
+        // Keep the writes although the command blocks: XREADGROUP may have created its consumer.
+        var verdict = keep(waiting(lane, since), entry);
+        if (verdict instanceof Verdict.Answered) {
+            waiters.add(lane, operation.getWait().getWaiter(), operation, blocking.get(), since);
+        }
+        return verdict;
+    }
+
+    private static Verdict keep(Outcome outcome, EntryBuilder entry) {
+        byte[] encoded = outcome.toByteArray();
+        return entry.keep(encoded, 0) ? new Verdict.Answered(encoded, false) : Delayed.ENTRY_FULL;
+    }
+
+    private static Outcome waiting(Waiters.Lane lane, long since) {
+        return Outcome.newBuilder()
+                .setWaiting(Waiting.newBuilder().setEpoch(lane.epoch).setSince(since))
+                .build();
+    }
+
+    private static boolean foundNothing(Outcome outcome) {
+        return outcome.hasRedis() && Blocking.isNil(outcome.getRedis());
+    }
+
+    // ---- serving ------------------------------------------------------------------------------------------------
+
+    /** Whether a waiter may have an element, and must be tried before any other operation can take that element. */
+    boolean hasReadyWaiter() {
+        return waiters.next() != null;
+    }
+
+    /**
+     * Whether the current operation discards elements that are held for waiters. The caller must then roll the
+     * operation back, and run it again after {@link #serve}. See {@link Waiters#preempt}.
+     */
+    boolean preempts(EntryBuilder entry) {
+        return waiters.holdsElements() && waiters.preempt(entry.ownChanges());
+    }
+
+    /**
+     * Serves the waiters whose elements are available. An entry serves at least one waiter even if it has reached its
+     * target size. Waiters that do not fit are served at the start of the next entry.
+     *
+     * @return false if some waiter did not fit
+     */
+    boolean serve(EntryBuilder entry) {
+        waiters.resumeQueues();
+        for (Waiters.Waiter waiter; (waiter = waiters.next()) != null; ) {
+            if (entry.hasDelivery() && entry.isFull() || !tryToServe(waiter, entry)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Returns false if the waiter's result does not fit into the entry. */
+    private boolean tryToServe(Waiters.Waiter waiter, EntryBuilder entry) {
+        if (mailboxes.isFull(waiter.lane().id)) {
+            deliver(waiter, TRY_AGAIN, entry);
+            return true;
+        }
+        var execution = entry.execute(waiter.operation(), false);
+        if (execution instanceof Execution.Failed failed) {
+            return deliverIfItFits(waiter, failed.rejection(), entry);
+        }
+        if (!(execution instanceof Execution.Ran ran)) {
+            deliver(waiter, TRY_AGAIN, entry);
+            return true;
+        }
+        if (foundNothing(ran.outcome())) {
+            entry.rollBack();
+            waiters.foundNothing();
+            return true;
+        }
+        if (entry.hasWritten() && !expiresSoon(ran.outcome(), entry) && waiters.hold(isStale)) {
+            entry.rollBack();
+            return true;
+        }
+        boolean fits = deliverIfItFits(waiter, ran.outcome(), entry);
+        if (fits) {
+            entry.commit();
+        } else {
+            entry.rollBack();
+        }
+        return fits;
+    }
+
+    /** Whether an element must not be popped for a lane before it has shown that its node is alive. */
+    private boolean isStale(Waiters.Lane lane) {
+        return !lane.node.equals(ownNode) && Math.abs(wallClockMillis - lane.heardMillis) > Waiters.FRESH_MILLIS;
+    }
+
+    /** Whether the key of the popped element could expire during a liveness check of the waiter's lane. */
+    private static boolean expiresSoon(Outcome outcome, EntryBuilder entry) {
+        return Expiry.hasPassed(
+                outcome.getSourceExpiresAtMillis(), entry.timestampMillis() + Waiters.ASK_TIMEOUT_MILLIS);
+    }
+
+    private boolean deliverIfItFits(Waiters.Waiter waiter, Outcome outcome, EntryBuilder entry) {
+        byte[] encoded = outcome.toByteArray();
+        boolean fits = entry.isEmpty() || entry.bytes() + encoded.length <= 2L * Operations.maxBytes(waiter.operation());
+        if (fits) {
+            deliver(waiter, encoded, entry);
+        }
+        return fits;
+    }
+
+    private void deliver(Waiters.Waiter waiter, byte[] outcome, EntryBuilder entry) {
+        waiters.served(waiter);
+        waiters.resumeQueues();
+        entry.countDelivery(outcome);
+        var lane = waiter.lane();
+        mailboxes.deliver(lane.id, lane.deliveredBelow, waiter.id(), outcome, entry.timestampMillis());
+    }
+
+    // ---- polls --------------------------------------------------------------------------------------------------
+
+    /** @param epoch the waiter epoch to assign if this primary does not know the lane yet */
+    void poll(Wait poll, long epoch) {
+        waiters.heardFrom(poll, epoch, wallClockMillis).polledEpoch = poll.getEpoch();
+        waiters.resumeQueues();
+    }
+
+    /** See {@link Evaluator#hasNews}. */
+    boolean hasNews() {
+        return hasReadyWaiter() || Iterables.any(waiters.lanes(), this::hasNewsFor);
+    }
+
+    private boolean hasNewsFor(Waiters.Lane lane) {
+        return lane.polledEpoch >= 0
+                && (lane.isAsked || !undelivered(lane).isEmpty() || lane.polledEpoch != lane.epoch);
+    }
+
+    private Collection<RememberedOutcome> undelivered(Waiters.Lane lane) {
+        return mailboxes.deliveries(lane.id, lane.deliveredBelow);
+    }
+
+    /** Ends the polls of the lanes that have news, and returns the serialized responses by lane id. */
+    Map<ByteString, byte[]> respondToPolls() {
+        var responses = new LinkedHashMap<ByteString, byte[]>();
+        for (var lane : waiters.lanes()) {
+            if (hasNewsFor(lane)) {
+                responses.put(lane.id, responseTo(lane));
+                lane.polledEpoch = -1;
+            }
+        }
+        return responses;
+    }
+
+    private byte[] responseTo(Waiters.Lane lane) {
+        var deliveries = Deliveries.newBuilder().setEpoch(lane.epoch);
+        long bytes = 0;
+        for (var next = undelivered(lane).iterator(); next.hasNext() && bytes < SizeLimits.BATCH; ) {
+            var delivery = mailboxes.withBytes(lane.id, next.next());
+            deliveries.addOutcomes(delivery);
+            bytes += delivery.getSerializedSize();
+        }
+        return Outcome.newBuilder().setDeliveries(deliveries).build().toByteArray();
+    }
+}

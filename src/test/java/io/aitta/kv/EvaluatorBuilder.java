@@ -1,0 +1,93 @@
+package io.aitta.kv;
+
+import io.aitta.common.HeapBudget;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.proto.record.v1.ApplyStateRecord;
+import java.util.function.BooleanSupplier;
+
+/** Builds an {@link Evaluator} for a test. By default its memory has no limits, and its clock for time limits stands. */
+public final class EvaluatorBuilder {
+    private final RowReader store;
+    private final ApplyStateRecord applied;
+    private String ownNode = "";
+    private long recoveryEpoch;
+    private boolean isEssential;
+    private TimeLimit timeLimit = new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0);
+    private SessionTable.Limits sessionLimits = SessionTable.Limits.DEFAULT;
+    private HeapBudget heap = new HeapBudget(share -> Long.MAX_VALUE);
+    private WorkMemory workMemory = new WorkMemory(Long.MAX_VALUE);
+    private RemovalHistory removals = new RemovalHistory(Long.MAX_VALUE);
+    private Deferral deferral = Deferral.NEVER;
+    private BooleanSupplier announcesExpired = () -> false;
+
+    public EvaluatorBuilder(RowReader store, ApplyStateRecord applied) {
+        this.store = store;
+        this.applied = applied;
+    }
+
+    public EvaluatorBuilder onNode(String node) {
+        ownNode = node;
+        return this;
+    }
+
+    public EvaluatorBuilder inRecoveryEpoch(long epoch) {
+        recoveryEpoch = epoch;
+        return this;
+    }
+
+    public EvaluatorBuilder essential(boolean essential) {
+        isEssential = essential;
+        return this;
+    }
+
+    public EvaluatorBuilder timedBy(TimeLimit limit) {
+        timeLimit = limit;
+        return this;
+    }
+
+    public EvaluatorBuilder withSessionLimits(SessionTable.Limits limits) {
+        sessionLimits = limits;
+        return this;
+    }
+
+    public EvaluatorBuilder chargedTo(HeapBudget budget) {
+        heap = budget;
+        return this;
+    }
+
+    public EvaluatorBuilder sharing(WorkMemory shared) {
+        workMemory = shared;
+        return this;
+    }
+
+    public EvaluatorBuilder recordingRemovalsIn(RemovalHistory shared) {
+        removals = shared;
+        return this;
+    }
+
+    public EvaluatorBuilder deferring(Deferral coldOperations) {
+        deferral = coldOperations;
+        return this;
+    }
+
+    public EvaluatorBuilder announcingExpired(BooleanSupplier announces) {
+        announcesExpired = announces;
+        return this;
+    }
+
+    public Evaluator build() {
+        var settings = new EvaluatorSettings(
+                ownNode,
+                recoveryEpoch,
+                isEssential,
+                timeLimit,
+                sessionLimits,
+                heap,
+                workMemory,
+                removals,
+                deferral,
+                message -> 0,
+                announcesExpired);
+        return new Evaluator(store, applied, settings);
+    }
+}

@@ -33,8 +33,7 @@ extraEnv: []
 # More volumes for the nodes, for example with a quota file.
 extraVolumes: []
 extraVolumeMounts: []
-# Options for the Java VM of a node. The heap is half of resources.limits.memory, unless -Xmx is given here. The
-# percentage is the launcher's default, and is repeated here for the image of 0.1.0, whose launcher lacks it.
+# Options for the Java VM of a node. The heap is half of resources.limits.memory, unless -Xmx is given here.
 javaOptions: "-XX:MaxRAMPercentage=50 -Dsun.net.inetaddr.ttl=5"
 
 # Set no CPU limit, because a node that is throttled for a second looks dead.
@@ -84,8 +83,8 @@ serviceMonitor:
 backup:
   # s3://BUCKET/PREFIX, which no other installation writes to. Empty: no backups.
   location: ""
-  # true: a Deployment ships all changes every 2 s, and any time within `retention` can be restored. It needs cluster
-  # version 2. false: a CronJob makes backups by `schedule` and `keep`.
+  # true: a Deployment ships all changes every 2 s, and any time within `retention` can be restored.
+  # false: a CronJob makes backups by `schedule` and `keep`.
   follow: false
   # The value of `aitta backup create --follow --retention`.
   retention: 7d

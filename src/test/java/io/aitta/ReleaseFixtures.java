@@ -27,6 +27,10 @@ public final class ReleaseFixtures {
         return Files.createDirectories(ROOT.resolve(Release.CURRENT.name()));
     }
 
+    public static Path of(String release) {
+        return ROOT.resolve(release);
+    }
+
     public static List<Path> all() throws IOException {
         try (var directories = Files.list(ROOT)) {
             var all = directories.sorted().toList();

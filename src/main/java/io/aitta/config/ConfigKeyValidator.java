@@ -26,8 +26,8 @@ final class ConfigKeyValidator {
             "aitta.replication.retention-size now limits the binlogs of the whole node";
 
     /**
-     * Settings of release 0.1.0 that no longer have an effect, each with the explanation for the warning. They are
-     * still accepted, because rejecting them would stop a rolling upgrade.
+     * Settings that no longer have an effect, each with the explanation for the warning. They are still accepted,
+     * because release 0.2.0 accepts them, so rejecting them could stop a rolling upgrade.
      */
     private static final Map<String, String> RETIRED = Map.of(
             "aitta.replication.resident-bytes", BY_HEAP_BUDGET,

@@ -11,9 +11,8 @@ import java.util.OptionalInt;
  * @param externalListener a second port to listen on. Its clients are told the nodes' external addresses, while the
  *     clients of {@code port} are told the internal ones. If empty, all clients are told the external addresses
  * @param estimateDbsize whether DBSIZE replies with an estimate for a large table, instead of counting its keys
- * @param learnerReads the setting {@code follower-reads}:
- *     whether new connections start in READONLY mode, which allows reads from nearby replicas, while
- *     this node is outside the cluster's voter zones
+ * @param learnerReads the setting {@code follower-reads}: whether new connections start in READONLY mode, which allows
+ *     reads from nearby replicas, while this node is outside the cluster's voter zones
  */
 public record RedisSettings(
         boolean enabled,

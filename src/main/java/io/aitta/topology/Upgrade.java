@@ -57,7 +57,7 @@ public record Upgrade(Topology topology) {
     }
 
     /**
-     * Lists the releases and their nodes, as in "0.1.0 on n1, n2 and 0.2.0 on n3"; empty if all nodes run the same
+     * Lists the releases and their nodes, as in "0.2.0 on n1, n2 and 0.3.0 on n3"; empty if all nodes run the same
      * release.
      */
     public Optional<String> mixedReleases() {

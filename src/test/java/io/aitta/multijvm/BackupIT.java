@@ -80,8 +80,8 @@ class BackupIT {
         Map<String, Integer> beforeLogEnd;
         var follow = new FutureTask<>(() -> shell(cluster)
                 .runLine("--timeout 20s backup create " + continuous + " --follow --interval 500ms --retention 1d"));
-        var follower = new Thread(follow, "follower");
-        follower.start();
+        var backingUp = new Thread(follow, "continuous-backup");
+        backingUp.start();
         try {
             writeOn(cluster);
             Await.until("the continuous backup reports", LIMIT, () -> follow.isDone() || hasBackupMetric(cluster));
@@ -94,7 +94,7 @@ class BackupIT {
             long now = System.currentTimeMillis();
             Await.until("the changes are shipped", LIMIT, () -> follow.isDone() || restorableUntil() > now);
         } finally {
-            follower.interrupt();
+            backingUp.interrupt();
             ended.set(true);
             for (var writer : writers) {
                 writer.join();

@@ -67,14 +67,14 @@ class ContinuousBackupTrialIT {
     private final List<Thread> writers = new ArrayList<>();
     private volatile boolean isWriting = true;
     private SeaweedFs s3;
-    private Process follower;
+    private Process backupProcess;
 
     @AfterEach
     void stopAll() throws Exception {
         stopWriters();
-        if (follower != null) {
-            follower.destroyForcibly().waitFor();
-            stage.say("the backup has printed:%n%s", Files.readString(dir.resolve("follower.log")));
+        if (backupProcess != null) {
+            backupProcess.destroyForcibly().waitFor();
+            stage.say("the backup has printed:%n%s", Files.readString(dir.resolve("backup.log")));
         }
         if (s3 != null) {
             s3.close();
@@ -88,12 +88,12 @@ class ContinuousBackupTrialIT {
         cluster.awaitWhole();
         s3.awaitReady();
         startWriters(cluster.client(Duration.ofSeconds(10)).table("default"));
-        startFollower(cluster);
+        startBackup(cluster);
         awaitRestorable(cluster, System.currentTimeMillis());
 
         long inOutage = stopS3ForAWhile(cluster);
-        follower.destroyForcibly().waitFor();
-        startFollower(cluster);
+        backupProcess.destroyForcibly().waitFor();
+        startBackup(cluster);
         long flushed = flushAll(cluster);
         awaitRestorable(cluster, flushed);
 
@@ -107,7 +107,7 @@ class ContinuousBackupTrialIT {
         awaitRestorable(cluster, System.currentTimeMillis());
         Await.pass(Duration.ofMillis(3_000 + stage.random().nextInt(2_000)));
 
-        follower.destroyForcibly();
+        backupProcess.destroyForcibly();
         cluster.killAll();
         stopWriters();
         for (var node : cluster.nodes()) {
@@ -215,7 +215,7 @@ class ContinuousBackupTrialIT {
         }
     }
 
-    private void startFollower(Cluster cluster) throws IOException {
+    private void startBackup(Cluster cluster) throws IOException {
         var command = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-XX:+UseSerialGC",
@@ -231,16 +231,16 @@ class ContinuousBackupTrialIT {
                         "--follow")
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(
-                        dir.resolve("follower.log").toFile()));
+                        dir.resolve("backup.log").toFile()));
         command.environment().keySet().removeIf(name -> name.startsWith("AWS_"));
         command.environment().putAll(s3.environment());
-        follower = command.start();
+        backupProcess = command.start();
     }
 
     /** Waits until 'backup show' has one range, which reaches this time. */
     private void awaitRestorable(Cluster cluster, long millis) {
         Await.until("the backup reaches " + Instant.ofEpochMilli(millis), LIMIT, () -> {
-            assertThat(follower.isAlive()).as("the backup runs").isTrue();
+            assertThat(backupProcess.isAlive()).as("the backup runs").isTrue();
             Await.pass(Duration.ofMillis(250));
             var shown = shell(cluster).runLine("-o json backup show " + LOCATION);
             return shown.status() == 0

@@ -87,7 +87,7 @@ public final class Load implements AutoCloseable {
 
     private final String table;
     private final Duration deadline;
-    private final Follower follower;
+    private final TableWatcher watcher;
     private final History history = new History();
     private final Told told = new Told();
     private final Map<String, String> acknowledgedOnce = new ConcurrentHashMap<>();
@@ -109,7 +109,7 @@ public final class Load implements AutoCloseable {
         this.deadline = deadline;
         this.clients = clients;
         this.table = name;
-        follower = new Follower(table());
+        watcher = new TableWatcher(table());
         for (int i = 0; i < CLIENTS; i++) {
             add("load-" + i, mix(i, new Random(random.nextLong())));
         }
@@ -338,7 +338,7 @@ public final class Load implements AutoCloseable {
                         .as("what nobody may see at its level")
                         .isEmpty(),
                 () -> assertThat(told.contradictions()).isEmpty(),
-                () -> follower.verify(told));
+                () -> watcher.verify(told));
     }
 
     private void findEveryAcknowledged() {
@@ -369,7 +369,7 @@ public final class Load implements AutoCloseable {
     }
 
     long repeatedChanges() {
-        return follower.repeated();
+        return watcher.repeated();
     }
 
     public String summary() {
@@ -379,7 +379,7 @@ public final class Load implements AutoCloseable {
                 .orElseThrow();
         return served() + " operations served, " + failures.size() + " not, "
                 + history.calls().size()
-                + " calls in the history, " + acknowledgedOnce.size() + " keys written once; " + tally + "; " + follower
+                + " calls in the history, " + acknowledgedOnce.size() + " keys written once; " + tally + "; " + watcher
                 + "; the slowest took " + TimeUnit.NANOSECONDS.toMillis(slowest) + " ms";
     }
 
@@ -398,7 +398,7 @@ public final class Load implements AutoCloseable {
     @Override
     public void close() {
         stop();
-        follower.close();
+        watcher.close();
     }
 
     static ByteString bytes(String text) {

@@ -50,11 +50,11 @@ class RegionsIT {
 
         var table = cluster.client(LIMIT).table("default");
         long version = table.set("kept", "before").await();
-        try (var follower = new RespClient(east.get(0).redisAddress())) {
-            follower.call("READONLY");
-            Await.until("the write has reached east", LIMIT, () -> "before".equals(follower.call("GET", "kept")));
+        try (var nearLearner = new RespClient(east.get(0).redisAddress())) {
+            nearLearner.call("READONLY");
+            Await.until("the write has reached east", LIMIT, () -> "before".equals(nearLearner.call("GET", "kept")));
             west.forEach(NodeProcess::kill);
-            assertThat(follower.call("GET", "kept")).as("a read within east").isEqualTo("before");
+            assertThat(nearLearner.call("GET", "kept")).as("a read within east").isEqualTo("before");
         }
         Await.until(
                 "east has noticed the loss",

@@ -162,6 +162,8 @@ public final class UpgradeTrial {
         cluster.start();
         awaitHealthy();
         clusterVersion = cluster.topology().getClusterVersion();
+        assertThat(Release.CURRENT.problemWith("a cluster of " + previous.name(), clusterVersion))
+                .isEmpty();
         cluster.nodes().forEach(node -> awaitRelease(node, previous));
 
         aitta(previous, "table", "create", LOAD_TABLE, "--partitions", "3", "--replicas", "3");
@@ -197,8 +199,9 @@ public final class UpgradeTrial {
         verifyCluster(tenants);
     }
 
+    /** If this build adds no cluster version, the command succeeds without a change. */
     private void finalizeUpgrade() {
-        aitta(current, "upgrade", "finalize", "--yes");
+        log.say("%s", aitta(current, "upgrade", "finalize", "--yes").strip());
         clusterVersion = Release.CURRENT.maxVersion();
         cluster.nodes().forEach(node -> awaitRelease(node, current));
         createTenant(current, "finalized");

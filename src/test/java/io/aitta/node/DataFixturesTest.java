@@ -2,18 +2,24 @@ package io.aitta.node;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.ReleaseFixtures;
+import io.aitta.backup.BackupRepository;
 import io.aitta.cli.Shell;
 import io.aitta.cli.keys.EveryType;
 import io.aitta.config.Directories;
+import io.aitta.config.ResourceUnavailableException;
 import io.aitta.security.Tokens;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -26,10 +32,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Starts a node on the data directory of each release ({@link ReleaseFixtures}), and restores its backup. Both must give
  * the replies that the release itself has given, which are in {@code replies.txt}.
+ *
+ * <p>A directory whose cluster version is no longer supported must be rejected. Its data must still be readable from
+ * {@code finalized-data.zip}, in which the next release has finalized the upgrade.
  */
 @Tag("slow")
 @Timeout(300)
@@ -115,7 +125,7 @@ class DataFixturesTest {
     @ParameterizedTest
     @MethodSource("io.aitta.ReleaseFixtures#all")
     void aNodeStartsOnTheDataDirectory(Path release) throws IOException {
-        Path data = unzip(release.resolve("data.zip"), dir.resolve("data"));
+        Path data = unzip(supportedDataOf(release), dir.resolve("data"));
         for (String part : List.of("binlog", "store")) {
             var inspected = new Shell("").run("inspect", part, data.toString());
             assertThat(inspected.status()).as(inspected.out() + inspected.err()).isZero();
@@ -136,6 +146,56 @@ class DataFixturesTest {
             run(dir, node, "restore " + backup);
             hasTheDataOf(release, node);
         }
+    }
+
+    @ParameterizedTest
+    @MethodSource("io.aitta.ReleaseFixtures#all")
+    void anIncrementalBackupIsBasedOnTheBackup(Path release) throws IOException {
+        Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
+        try (var node = start(dir, unzip(supportedDataOf(release), dir.resolve("data")))) {
+            run(dir, node, "-t ordered set added afterwards");
+            run(dir, node, "backup create " + backup);
+        }
+        try (var repository = BackupRepository.in(backup)) {
+            assertThat(repository.catalog().manifests()).hasSize(3).last().matches(last -> !last.holdsAllData());
+        }
+        try (var node = start(dir, dir.resolve("restored"))) {
+            run(dir, node, "restore " + backup);
+            hasTheDataOf(release, node);
+            assertThat(run(dir, node, "-t ordered get added")).contains("afterwards");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aDirectoryOfClusterVersionOneIsRejectedUnchanged(boolean hasVersionFile) throws IOException {
+        Path data = unzip(ReleaseFixtures.of("0.1.0").resolve("data.zip"), dir.resolve("data"));
+        if (!hasVersionFile) {
+            Files.delete(data.resolve("cluster-version"));
+        }
+        var before = contentOf(data);
+        assertThatThrownBy(() -> start(dir, data).close())
+                .isInstanceOf(ResourceUnavailableException.class)
+                .hasMessageContaining("has cluster version 1")
+                .hasMessageContaining("Finalize the upgrade with release 0.2.0 first");
+        assertThat(contentOf(data)).isEqualTo(before);
+    }
+
+    private static Path supportedDataOf(Path release) {
+        Path finalized = release.resolve("finalized-data.zip");
+        return Files.exists(finalized) ? finalized : release.resolve("data.zip");
+    }
+
+    /** The hash of each file, except for the lock file, which has only a process id. */
+    private static Map<Path, Integer> contentOf(Path data) throws IOException {
+        var content = new TreeMap<Path, Integer>();
+        try (var files = Files.walk(data)) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                content.put(file, Arrays.hashCode(Files.readAllBytes(file)));
+            }
+        }
+        content.remove(data.resolve("lock"));
+        return content;
     }
 
     private void hasTheDataOf(Path release, AittaNode node) throws IOException {

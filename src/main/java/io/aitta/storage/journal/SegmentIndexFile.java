@@ -28,7 +28,7 @@ import java.util.Optional;
  * The checksum is the CRC-32C of everything up to the locations, and is written after the rest is durable. A corrupt
  * location is detected by the checksum of the record that it points to.
  *
- * <p>The file is only a cache: if it is missing or invalid, opening the log scans the segment. Release 0.1.0 ignores it.
+ * <p>The file is only a cache: if it is missing or invalid, opening the log scans the segment.
  */
 final class SegmentIndexFile {
     private static final int VERSION = 1;

@@ -295,6 +295,6 @@ final class FollowedTable {
     private TransferFailure lost() {
         return new TransferFailure("table '" + name()
                 + "' no longer follows this import, because of --finish, --detach, FOLLOW STOP, a flush, a restore,"
-                + " another import, or the upgrade from release 0.1.0" + LiveImport.START_AGAIN);
+                + " or another import" + LiveImport.START_AGAIN);
     }
 }

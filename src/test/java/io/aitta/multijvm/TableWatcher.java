@@ -25,7 +25,7 @@ import java.util.TreeMap;
  * more than once, but the changes of a key must arrive in order the first time. They must contain everything that clients
  * have seen, and applying them must give the content of the table.
  */
-final class Follower {
+final class TableWatcher {
     private static final Duration STANDS_LIMIT = Duration.ofSeconds(20);
     /** A key that expires less than this after a scan may already be missing in the scan. */
     private static final long SLACK_MILLIS = 1_000;
@@ -44,7 +44,7 @@ final class Follower {
     private Throwable end;
 
     /** Returns when the watch is established. */
-    Follower(AittaTable table) {
+    TableWatcher(AittaTable table) {
         this.table = table;
         feed = table.watch(WatchTarget.table());
         var standing = feed.standing().toCompletableFuture();

@@ -48,7 +48,6 @@ public final class ReservedChannels {
      * Checks that a client that may write to a table may publish to a channel. The keyspace channels of that table are
      * allowed: some libraries publish events there themselves, and the client could cause real events anyway.
      *
-     * @param table empty if the request comes from a node of release 0.1.0, which does not send the table's name
      * @throws RedisException if the channel is reserved
      */
     static void requirePublishable(ByteString channel, String table) {
@@ -58,7 +57,7 @@ public final class ReservedChannels {
         if (channel.equals(INVALIDATIONS_BYTES)) {
             throw reserved(channel, "the invalidations of client-side caching; write the key instead");
         }
-        if (isLikeKeyspaceChannel(channel) && !table.isEmpty() && !isKeyspaceChannelOf(table, channel)) {
+        if (isLikeKeyspaceChannel(channel) && !isKeyspaceChannelOf(table, channel)) {
             throw reserved(
                     channel,
                     "keyspace notifications, and the selected table is '" + table

@@ -44,9 +44,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Every method may throw {@link MeteredRows.LimitExceeded} or {@link RowReader.Failure}. Not thread-safe.
  */
 public final class KeySpace {
-    /** The event name of a change that causes no Redis keyspace notification. */
-    public static final String SILENT = "-";
-
     /**
      * The deletion of a collection lists its rows only if their names total at most this many bytes. Otherwise it uses
      * a range tombstone. See {@link Elements#FEW_ROWS}.
@@ -351,13 +348,13 @@ public final class KeySpace {
 
     /** Replaces whatever the key holds. */
     public void put(ByteString key, ByteString value, long expiresAtMillis) {
-        put(key, value, expiresAtMillis, "");
+        put(key, value, expiresAtMillis, KeyspaceEvent.IMPLIED);
     }
 
     /** @param event the name of the Redis keyspace event, if it is not {@code set} */
-    public void put(ByteString key, ByteString value, long expiresAtMillis, String event) {
+    public void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event) {
         var change =
-                change(Change.Kind.SET, key).setEvent(event).setValue(value).setExpiresAtMillis(expiresAtMillis);
+                change(Change.Kind.SET, key).setEvent(event.text()).setValue(value).setExpiresAtMillis(expiresAtMillis);
         if (mayHoldCollections || expiresAtMillis != 0 || announcesExpired) {
             row(key).ifPresent(old -> overwrite(old, change));
         }
@@ -450,17 +447,17 @@ public final class KeySpace {
      * replica whose clock is behind would still read it.
      */
     public void delete(ByteString key) {
-        delete(key, "");
+        delete(key, KeyspaceEvent.IMPLIED);
     }
 
     /** @param event the name of the Redis keyspace event, if it is not {@code del} */
-    public void delete(ByteString key, String event) {
+    public void delete(ByteString key, KeyspaceEvent event) {
         hasWritten = true;
         row(key).ifPresent(old -> delete(
                 old,
                 isExpired(old)
                         ? expired(key, old)
-                        : change(Change.Kind.DELETE, key).setEvent(event)));
+                        : change(Change.Kind.DELETE, key).setEvent(event.text())));
     }
 
     /**
@@ -471,7 +468,7 @@ public final class KeySpace {
         var change = change(Change.Kind.EXPIRED, key);
         return Expiry.hasPassed(old.getExpiresAtMillis(), nowMillis())
                 ? change
-                : change.setType(old.getType()).setEvent(HashValue.EXPIRED);
+                : change.setType(old.getType()).setEvent(KeyspaceEvent.HEXPIRED.text());
     }
 
     private void delete(StoredValue old, Change.Builder change) {

@@ -11,6 +11,7 @@ import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -48,14 +49,20 @@ final class Waiters {
 
     private static final int BYTES_PER_KEY = 256;
 
-    private static final Set<String> POP_EVENTS = Set.of("lpop", "rpop", "zpopmin", "zpopmax");
+    private static final Set<KeyspaceEvent> POP_EVENTS =
+            EnumSet.of(KeyspaceEvent.LPOP, KeyspaceEvent.RPOP, KeyspaceEvent.ZPOPMIN, KeyspaceEvent.ZPOPMAX);
 
     /**
      * The stream events that can unblock a waiter. Other events are ignored, in particular the events that waiters
      * cause themselves, such as the creation of a consumer.
      */
-    private static final Set<String> STREAM_EVENTS =
-            Set.of("xadd", "xgroup-setid", "xgroup-destroy", "rename_to", "copy_to", "restore");
+    private static final Set<KeyspaceEvent> STREAM_EVENTS = EnumSet.of(
+            KeyspaceEvent.XADD,
+            KeyspaceEvent.XGROUP_SETID,
+            KeyspaceEvent.XGROUP_DESTROY,
+            KeyspaceEvent.RENAME_TO,
+            KeyspaceEvent.COPY_TO,
+            KeyspaceEvent.RESTORE);
 
     private static final Comparator<Waiter> OLDEST_FIRST =
             Comparator.comparingLong(Waiter::since).thenComparingLong(Waiter::arrival);
@@ -134,7 +141,7 @@ final class Waiters {
             var blocking = waiters.first().blocking();
             boolean isStream = blocking.type() == ValueType.VALUE_TYPE_STREAM;
             if (change.getKind() == Change.Kind.FIELDS_CHANGED && change.getType() == blocking.type()) {
-                return !isStream || STREAM_EVENTS.contains(change.getEvent());
+                return !isStream || STREAM_EVENTS.contains(KeyspaceEvent.of(change));
             }
             // XREADGROUP fails when its stream is gone. Other commands keep waiting.
             return isStream
@@ -432,9 +439,10 @@ final class Waiters {
 
     private static boolean discards(Change change, ByteString key) {
         return switch (change.getKind()) {
-            case DELETE -> !POP_EVENTS.contains(change.getEvent());
+            case DELETE -> !POP_EVENTS.contains(KeyspaceEvent.of(change));
             case FIELDS_CHANGED ->
-                change.getEvent().equals("ltrim") && change.getFieldsCount() + change.getDeletedRangesCount() > 0;
+                KeyspaceEvent.of(change) == KeyspaceEvent.LTRIM
+                        && change.getFieldsCount() + change.getDeletedRangesCount() > 0;
             case SET -> true;
             case RANGE_DELETED -> new KeySpan(change.getKey(), change.getTo()).contains(key);
             default -> false;

@@ -1,6 +1,6 @@
 package io.aitta.api.watch;
 
-import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.types.Chunks;
 import io.aitta.kv.types.ElementCodec;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
@@ -81,7 +81,7 @@ final class WatchEvents {
                     .addAllFields(change.getFieldsList())
                     .build();
         }
-        event.setCommand(change.getEvent().equals(KeySpace.SILENT) ? "" : change.getEvent());
+        event.setCommand(KeyspaceEvent.of(change) == KeyspaceEvent.SILENT ? "" : change.getEvent());
         if (form == Form.WRITTEN_ROWS) {
             return event.addAllDeletedRanges(change.getDeletedRangesList())
                     .addAllFields(change.getFieldsList())

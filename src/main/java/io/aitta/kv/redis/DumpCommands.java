@@ -9,6 +9,7 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -30,7 +31,6 @@ import java.util.Set;
  * {@link Element}s. Clients supply elements and never raw rows, so no input can make a collection inconsistent.
  */
 public final class DumpCommands {
-    private static final String EVENT = "restore";
 
     /**
      * The bytes allowed for the two items that precede the fields in the element of a stream entry: "entry" and the id.
@@ -81,7 +81,7 @@ public final class DumpCommands {
                 keys.delete(key);
             } else if (value.type() == VALUE_TYPE_STRING) {
                 checkSizes(call, value.type(), value.elements().get(0));
-                keys.put(key, value.elements().get(0).get(0), expiresAt, EVENT);
+                keys.put(key, value.elements().get(0).get(0), expiresAt, KeyspaceEvent.RESTORE);
             } else {
                 var rows = Elements.replace(keys, key, value.type(), 0);
                 rows.expireAt(expiresAt);
@@ -206,7 +206,7 @@ public final class DumpCommands {
     private static void load(Invocation call, Elements rows, ValueType type, List<Element> elements) {
         elements.forEach(element -> checkSizes(call, type, element));
         try {
-            ElementCodec.load(rows, type, elements, EVENT);
+            ElementCodec.load(rows, type, elements, KeyspaceEvent.RESTORE);
         } catch (IllegalArgumentException malformed) {
             throw badData(malformed);
         }

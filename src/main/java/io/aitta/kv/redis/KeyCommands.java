@@ -6,6 +6,7 @@ import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Split;
@@ -239,16 +240,16 @@ public final class KeyCommands {
         var string = Strings.getIfString(keys, from);
         Elements copy = null;
         if (string.isEmpty()) {
-            keys.delete(to, KeySpace.SILENT);
+            keys.delete(to, KeyspaceEvent.SILENT);
             copy = Elements.raw(keys, to, value.getType(), 0);
             copy.setMetadata(value.getValue());
             copy.expireAt(value.getExpiresAtMillis());
             Elements.raw(keys, from, value.getType(), 0).visit(copy::put);
         }
         if (moves) {
-            keys.delete(from, "rename_from");
+            keys.delete(from, KeyspaceEvent.RENAME_FROM);
         }
-        String event = moves ? "rename_to" : "copy_to";
+        KeyspaceEvent event = moves ? KeyspaceEvent.RENAME_TO : KeyspaceEvent.COPY_TO;
         if (copy == null) {
             keys.put(to, string.get(), value.getExpiresAtMillis(), event);
         } else {

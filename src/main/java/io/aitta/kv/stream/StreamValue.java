@@ -3,6 +3,7 @@ package io.aitta.kv.stream;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamEntry;
 import io.aitta.proto.record.v1.StreamGroup;
@@ -88,7 +89,7 @@ public final class StreamValue {
      *
      * @param event the name of the Redis keyspace event, such as {@code xadd}
      */
-    public void save(String event) {
+    public void save(KeyspaceEvent event) {
         if (rows.metadata().isEmpty()) {
             rows.insert(ByteString.EMPTY, ByteString.EMPTY);
         }

@@ -3,6 +3,7 @@ package io.aitta.kv.types;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.KeyspaceEvent;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiPredicate;
@@ -99,7 +100,7 @@ public final class ArrayValue {
     }
 
     /** As {@link Elements#save}. */
-    public void save(String event) {
+    public void save(KeyspaceEvent event) {
         rows.save(event);
     }
 

@@ -10,6 +10,7 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STREAM;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.MeteredRows;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.stream.StreamElements;
@@ -18,6 +19,7 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -32,9 +34,10 @@ public final class ElementCodec {
      * The list events whose written rows are all new items. Other events, such as {@code linsert}, also write existing
      * items to new rows, which watchers must not see as additions.
      */
-    private static final Set<String> LIST_WRITES = Set.of("lpush", "rpush", "lset");
+    private static final Set<KeyspaceEvent> LIST_WRITES =
+            EnumSet.of(KeyspaceEvent.LPUSH, KeyspaceEvent.RPUSH, KeyspaceEvent.LSET);
 
-    private static final Set<String> SET_REMOVALS = Set.of("srem", "spop");
+    private static final Set<KeyspaceEvent> SET_REMOVALS = EnumSet.of(KeyspaceEvent.SREM, KeyspaceEvent.SPOP);
 
     private static final int SHORT_CURSOR_BYTES = 64;
 
@@ -100,6 +103,7 @@ public final class ElementCodec {
      */
     public static List<HashField> changedElements(Change change) {
         var type = change.getType();
+        var event = KeyspaceEvent.of(change);
         var fields = new ArrayList<HashField>();
         for (var row : change.getFieldsList()) {
             var name = withoutGeneration(type, row.getName());
@@ -107,12 +111,12 @@ public final class ElementCodec {
                     switch (type) {
                         case VALUE_TYPE_LIST ->
                             Optional.of(ByteString.EMPTY)
-                                    .filter(none -> row.hasValue() && LIST_WRITES.contains(change.getEvent()));
+                                    .filter(none -> row.hasValue() && LIST_WRITES.contains(event));
                         // A removal also rewrites the row of a remaining member, to give it the freed number. Watchers
                         // must not see that write.
                         case VALUE_TYPE_SET ->
                             SetValue.memberOf(name)
-                                    .filter(member -> !row.hasValue() || !SET_REMOVALS.contains(change.getEvent()));
+                                    .filter(member -> !row.hasValue() || !SET_REMOVALS.contains(event));
                         case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name);
                         case VALUE_TYPE_STREAM -> StreamElements.entryId(name);
                         case VALUE_TYPE_ARRAY -> Optional.of(ArrayValue.indexText(name));
@@ -227,7 +231,7 @@ public final class ElementCodec {
      *
      * @throws IllegalArgumentException if the elements are malformed; nothing is saved then
      */
-    public static void load(Elements rows, ValueType type, List<Element> elements, String event) {
+    public static void load(Elements rows, ValueType type, List<Element> elements, KeyspaceEvent event) {
         checkArgument(!elements.isEmpty(), "the collection is empty");
         checkArgument(
                 elements.stream()

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.MeteredRows;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.rows.RowBatch;
@@ -416,17 +417,15 @@ public final class Elements {
 
     /**
      * Logs the writes, if there are any, and deletes the key if no rows remain. Call it once, after the last write.
-     *
-     * @param event the name of the Redis keyspace event, such as {@code lpush}
      */
-    public void save(String event) {
+    public void save(KeyspaceEvent event) {
         if (!isChanged) {
             if (isReplacement) {
                 keys.delete(key);
             }
             return;
         }
-        var change = Change.newBuilder().setKey(key).setType(type).setEvent(event);
+        var change = Change.newBuilder().setKey(key).setType(type).setEvent(event.text());
         if (size == 0) {
             boolean areAllListed = writes.deletedRanges().isEmpty();
             keys.deleteCollection(
@@ -439,7 +438,7 @@ public final class Elements {
             return;
         }
         if (isCleared) {
-            keys.delete(key, KeySpace.SILENT);
+            keys.delete(key, KeyspaceEvent.SILENT);
         } else {
             writes.deletedRanges()
                     .forEach((from, to) -> change.addDeletedRanges(

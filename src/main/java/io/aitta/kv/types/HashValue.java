@@ -5,6 +5,7 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.MeteredRows;
 import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.Change;
@@ -33,9 +34,6 @@ import java.util.random.RandomGenerator;
  * has passed, and {@link Expiry} needs only the header.
  */
 public final class HashValue {
-    /** The keyspace event of fields that have expired. */
-    public static final String EXPIRED = "hexpired";
-
     private static final byte RESERVED = (byte) 255;
     private static final ByteString ESCAPED = ByteString.copyFrom(new byte[] {RESERVED, 0});
     private static final ByteString TIMES = ByteString.copyFrom(new byte[] {RESERVED, 1});
@@ -104,7 +102,7 @@ public final class HashValue {
                 hash.remove(name);
             }
         }
-        hash.save(EXPIRED);
+        hash.save(KeyspaceEvent.HEXPIRED);
         return new HashValue(Elements.open(keys, key, VALUE_TYPE_HASH, timeToLiveMillis));
     }
 
@@ -123,7 +121,7 @@ public final class HashValue {
             added += hash.put(field.getName(), field.getValue()) ? 1 : 0;
             hash.expireAt(field.getName(), 0);
         }
-        hash.save("hset");
+        hash.save(KeyspaceEvent.HSET);
         return added;
     }
 
@@ -265,12 +263,12 @@ public final class HashValue {
             return names.size() < limit && bytes[0] < MeteredRows.OPTIONAL_LOG_BYTES;
         });
         names.forEach(this::remove);
-        save(EXPIRED);
+        save(KeyspaceEvent.HEXPIRED);
         return names.size();
     }
 
     /** As {@link Elements#save}. */
-    public void save(String event) {
+    public void save(KeyspaceEvent event) {
         var metadata = ByteString.EMPTY;
         if (expiring > 0) {
             var extents = index.shrink();

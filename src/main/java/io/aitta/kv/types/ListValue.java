@@ -2,6 +2,7 @@ package io.aitta.kv.types;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.MeteredRows;
 import java.math.BigInteger;
 import java.util.ArrayList;
@@ -57,7 +58,7 @@ public final class ListValue {
     }
 
     /** See {@link Elements#save}. */
-    public void save(String event) {
+    public void save(KeyspaceEvent event) {
         if (size() > 0) {
             rows.setMetadata(isSparse ? name(head).concat(name(tail)) : name(head));
         }

@@ -2,6 +2,7 @@ package io.aitta.kv.types;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.stream.StreamEdits;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.Event;
@@ -221,13 +222,13 @@ public final class RedisEdits {
     private boolean changeList(Event change) {
         var rows = change.getFieldsList();
         var items = Lists.transform(rows, row -> Element.of(row.getValue()));
-        switch (change.getCommand()) {
-            case "lpush" -> addEach("LPUSH", Lists.reverse(items));
-            case "rpush", "sortstore", "restore", "rename_to", "copy_to" -> addEach("RPUSH", items);
-            case "lpop", "rpop", "ltrim" -> {
+        switch (KeyspaceEvent.of(change.getCommand())) {
+            case LPUSH -> addEach("LPUSH", Lists.reverse(items));
+            case RPUSH, SORTSTORE, RESTORE, RENAME_TO, COPY_TO -> addEach("RPUSH", items);
+            case LPOP, RPOP, LTRIM -> {
                 return trimList(change);
             }
-            case "lset" -> {
+            case LSET -> {
                 if (!isDense(change)) {
                     return false;
                 }
@@ -271,8 +272,9 @@ public final class RedisEdits {
     /** The end at which the item with this position was removed; empty if the change does not show it. */
     private static Optional<ListValue.End> endOf(Event change, long position) {
         var metadata = change.getValue();
-        if (!change.getCommand().equals("ltrim")) {
-            return Optional.of(change.getCommand().equals("lpop") ? ListValue.End.LEFT : ListValue.End.RIGHT);
+        var event = KeyspaceEvent.of(change.getCommand());
+        if (event != KeyspaceEvent.LTRIM) {
+            return Optional.of(event == KeyspaceEvent.LPOP ? ListValue.End.LEFT : ListValue.End.RIGHT);
         } else if (metadata.isEmpty()) {
             return Optional.empty();
         } else if (position < ListValue.position(metadata)) {

@@ -2,6 +2,7 @@ package io.aitta.kv.types;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.KeyspaceEvent;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.function.Predicate;
@@ -27,7 +28,7 @@ public final class SetValue {
     }
 
     /** See {@link Elements#save}. */
-    public void save(String event) {
+    public void save(KeyspaceEvent event) {
         rows.save(event);
     }
 

@@ -3,6 +3,7 @@ package io.aitta.kv.types;
 import com.google.common.collect.Lists;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.MeteredRows;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -73,7 +74,7 @@ public final class SortedSetValue {
     }
 
     /** See {@link Elements#save}. */
-    public void save(String event) {
+    public void save(KeyspaceEvent event) {
         // Shrink the extents before saving the tree. Both read rows, but only the tree can postpone its reads when it
         // nears the read limit.
         var extents = size() > 0 ? index.shrink() : ByteString.EMPTY;

@@ -5,6 +5,7 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.HashMap;
@@ -128,7 +129,7 @@ public final class StringValue {
      *
      * @param event the name of the Redis keyspace event, such as {@code append}
      */
-    public void save(String event) throws Rejected {
+    public void save(KeyspaceEvent event) throws Rejected {
         if (length <= Chunks.MAX_UNCHUNKED) {
             keys.put(key, read(0, length), keys.keptExpiry(key, timeToLiveMillis), event);
             return;

@@ -2,6 +2,7 @@ package io.aitta.kv.types;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
@@ -68,14 +69,15 @@ public final class Strings {
                             + "; a value has at most " + Long.toUnsignedString(maxBytes));
         }
         string.write((int) begin, bytes);
-        string.save(offset.isEmpty() ? "append" : "setrange");
+        string.save(offset.isEmpty() ? KeyspaceEvent.APPEND : KeyspaceEvent.SETRANGE);
         return string.length();
     }
 
     /** Adds to an integer, and returns the sum. A missing key counts as 0. */
     public static long increment(KeySpace keys, ByteString key, long amount, long timeToLiveMillis) throws Rejected {
         long sum = Decimal.add(get(keys, key), amount);
-        keys.put(key, ByteString.copyFromUtf8(Long.toString(sum)), keys.keptExpiry(key, timeToLiveMillis), "incrby");
+        var text = ByteString.copyFromUtf8(Long.toString(sum));
+        keys.put(key, text, keys.keptExpiry(key, timeToLiveMillis), KeyspaceEvent.INCRBY);
         return sum;
     }
 }

@@ -13,6 +13,7 @@ import io.aitta.client.PartitionStream;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.types.RedisEdit;
 import io.aitta.kv.types.RedisEdits;
@@ -463,7 +464,7 @@ public final class RedisExporter {
 
     private static boolean isExpiry(Event change) {
         return change.getKind() == Event.Kind.KIND_EXPIRED
-                || change.getCommand().equals("hexpired");
+                || KeyspaceEvent.of(change.getCommand()) == KeyspaceEvent.HEXPIRED;
     }
 
     /**

@@ -9,6 +9,7 @@ import io.aitta.Seeds;
 import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.KeySpaces;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.MemoryRedis;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.Rejected;
@@ -271,7 +272,7 @@ public class RankTreeTest {
         var keys = KeySpaces.begin(state, NO_LIMIT);
         var set = open(keys, KEY, shape);
         operation.accept(set);
-        set.save("test");
+        set.save(KeyspaceEvent.ZADD);
         KeySpaces.commit(keys, state);
     }
 

@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
+import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.HashField;
@@ -74,6 +75,8 @@ class RowBytesTest {
         var hash = Operation.newBuilder();
         hash.getSetFieldsBuilder()
                 .setKey(utf8("h"))
+                // The first value is too long for a packed hash, so the field gets a row of its own.
+                .addFields(HashField.newBuilder().setName(utf8("f")).setValue(utf8("x".repeat(PackedRows.MAX_BYTES))))
                 .addFields(HashField.newBuilder().setName(utf8("f")).setValue(utf8("v")));
         replica.skip(1, 5, Membership.ofVoters(new NodeId("n1")));
         var session = SessionStamp.newBuilder()

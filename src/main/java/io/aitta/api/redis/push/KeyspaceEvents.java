@@ -1,12 +1,17 @@
 package io.aitta.api.redis.push;
 
+import static io.aitta.kv.KeyspaceEvent.DEL;
+import static io.aitta.kv.KeyspaceEvent.EXPIRE;
+import static io.aitta.kv.KeyspaceEvent.EXPIRED;
+import static io.aitta.kv.KeyspaceEvent.PERSIST;
+import static io.aitta.kv.KeyspaceEvent.SET;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.CharMatcher;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.api.redis.Databases;
-import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.ReservedChannels;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Publication;
@@ -61,7 +66,7 @@ public record KeyspaceEvents(String flags) {
 
     void publish(String database, Change change, Consumer<Publication> to) {
         for (String event : eventsOf(change)) {
-            if (!has(classOf(event, change))) {
+            if (!has(classOf(KeyspaceEvent.of(event), change))) {
                 continue;
             }
             var name = ByteString.copyFromUtf8(event);
@@ -82,33 +87,35 @@ public record KeyspaceEvents(String flags) {
     }
 
     private static Iterable<String> eventsOf(Change change) {
-        return Iterables.concat(change.getReplacesExpired() ? List.of("expired") : List.of(), ownEventsOf(change));
+        return Iterables.concat(
+                change.getReplacesExpired() ? List.of(EXPIRED.text()) : List.of(), ownEventsOf(change));
     }
 
     private static List<String> ownEventsOf(Change change) {
-        String event = change.getEvent();
-        if (event.equals(KeySpace.SILENT)) {
+        var event = KeyspaceEvent.of(change);
+        if (event == KeyspaceEvent.SILENT) {
             return List.of();
         }
-        if (!event.isEmpty()) {
+        if (event != KeyspaceEvent.IMPLIED) {
+            // Publish the text of the change, which is right even if this release does not know the event.
             boolean isGone = change.getKind() == Change.Kind.DELETE || change.getKind() == Change.Kind.EXPIRED;
             boolean isEmptied = isGone && change.getTypeValue() != 0;
-            return isEmptied ? List.of(event, "del") : List.of(event);
+            return isEmptied ? List.of(change.getEvent(), DEL.text()) : List.of(change.getEvent());
         }
         boolean expires = change.getExpiresAtMillis() != 0;
         return switch (change.getKind()) {
-            case SET -> expires ? List.of("set", "expire") : List.of("set");
-            case DELETE -> List.of("del");
-            case EXPIRED -> List.of("expired");
-            case EXPIRY_CHANGED -> List.of(expires ? "expire" : "persist");
+            case SET -> expires ? List.of(SET.text(), EXPIRE.text()) : List.of(SET.text());
+            case DELETE -> List.of(DEL.text());
+            case EXPIRED -> List.of(EXPIRED.text());
+            case EXPIRY_CHANGED -> List.of(expires ? EXPIRE.text() : PERSIST.text());
             default -> List.of();
         };
     }
 
-    private static char classOf(String event, Change change) {
+    private static char classOf(KeyspaceEvent event, Change change) {
         return switch (event) {
-            case "del", "expire", "persist", "rename_from", "rename_to", "copy_to", "restore" -> 'g';
-            case "expired" -> 'x';
+            case DEL, EXPIRE, PERSIST, RENAME_FROM, RENAME_TO, COPY_TO, RESTORE -> 'g';
+            case EXPIRED -> 'x';
             default ->
                 switch (change.getType()) {
                     case VALUE_TYPE_LIST -> 'l';

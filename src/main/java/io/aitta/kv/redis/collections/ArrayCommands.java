@@ -9,6 +9,7 @@ import com.google.common.collect.Lists;
 import com.google.common.primitives.UnsignedLongs;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Arguments;
@@ -80,12 +81,12 @@ public final class ArrayCommands {
         return keys -> reader.apply(open(call, keys));
     }
 
-    /** Opens the array, lets {@code writer} change it, and saves it with the command's name as the keyspace event. */
-    private static Action write(Invocation call, Function<ArrayValue, RedisReply> writer) {
+    /** Opens the array, lets {@code writer} change it, and saves it. */
+    private static Action write(Invocation call, KeyspaceEvent event, Function<ArrayValue, RedisReply> writer) {
         return keys -> {
             var array = open(call, keys);
             var reply = writer.apply(array);
-            array.save(call.text(0));
+            array.save(event);
             return reply;
         };
     }
@@ -213,7 +214,7 @@ public final class ArrayCommands {
         long first = index(call, 2);
         var values = call.newValuesFrom(3);
         require(fits(first, values.size()), "array index overflow");
-        return write(call, array -> Replies.integer(putAll(array, first, values)));
+        return write(call, KeyspaceEvent.ARSET, array -> Replies.integer(putAll(array, first, values)));
     }
 
     /** Writes values to consecutive indexes, and returns how many of those indexes had no value before. */
@@ -233,7 +234,7 @@ public final class ArrayCommands {
             index(call, i);
             call.newValue(i + 1);
         }
-        return write(call, array -> {
+        return write(call, KeyspaceEvent.ARMSET, array -> {
             long before = array.count();
             for (int i = 2; i < call.size(); i += 2) {
                 array.put(index(call, i), call.bytes(i + 1));
@@ -246,6 +247,7 @@ public final class ArrayCommands {
         var indexes = indexesFrom(call, 2);
         return write(
                 call,
+                KeyspaceEvent.ARDEL,
                 array -> Replies.integer(indexes.stream().filter(array::delete).count()));
     }
 
@@ -256,6 +258,7 @@ public final class ArrayCommands {
         var ranges = Lists.partition(indexesFrom(call, 2), 2);
         return write(
                 call,
+                KeyspaceEvent.ARDELRANGE,
                 array -> Replies.integer(ranges.stream()
                         .mapToLong(range -> array.deleteRange(range.get(0), range.get(1)))
                         .sum()));
@@ -263,7 +266,7 @@ public final class ArrayCommands {
 
     private static Action insert(Invocation call) {
         var values = call.newValuesFrom(2);
-        return write(call, array -> {
+        return write(call, KeyspaceEvent.ARINSERT, array -> {
             require(fits(array.next(), values.size()), "insert index overflow");
             putAll(array, array.next(), values);
             array.setNext(array.next() + values.size());
@@ -273,7 +276,7 @@ public final class ArrayCommands {
 
     private static Action seek(Invocation call) {
         long index = unsigned(call, 2);
-        return write(call, array -> {
+        return write(call, KeyspaceEvent.ARSEEK, array -> {
             if (array.count() > 0) {
                 array.setNext(index);
             }
@@ -289,7 +292,7 @@ public final class ArrayCommands {
         long size = Streams.integer(call, 2, "invalid size");
         require(size > 0, "size must be positive");
         var values = call.newValuesFrom(3);
-        return write(call, array -> {
+        return write(call, KeyspaceEvent.ARRING, array -> {
             long length = array.length();
             boolean shrinks = Long.compareUnsigned(size, length) < 0;
             boolean hasWrapped = array.next() != 0 && Long.compareUnsigned(array.next(), length) < 0;

@@ -4,6 +4,7 @@ import static io.aitta.kv.redis.streams.Streams.require;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -110,7 +111,7 @@ final class ExpiringFields {
                 hash.expireAt(names.get(i), 0);
             }
         }
-        hash.save("hset");
+        hash.save(KeyspaceEvent.HSET);
         if (millis != 0) {
             // The expiry times are saved as a second change, because they have a keyspace event of their own.
             expire(keys, false);
@@ -142,7 +143,7 @@ final class ExpiringFields {
                 hash.expireAt(name, millis);
             }
         }
-        hash.save(deletes ? "hdel" : millis == 0 ? "hpersist" : "hexpire");
+        hash.save(deletes ? KeyspaceEvent.HDEL : millis == 0 ? KeyspaceEvent.HPERSIST : KeyspaceEvent.HEXPIRE);
         return reply.build();
     }
 }

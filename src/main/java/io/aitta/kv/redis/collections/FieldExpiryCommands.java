@@ -6,6 +6,7 @@ import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -96,7 +97,7 @@ public final class FieldExpiryCommands {
                 hash.expireAt(name, millis);
                 return CHANGED;
             });
-            hash.save(deletes ? "hdel" : "hexpire");
+            hash.save(deletes ? KeyspaceEvent.HDEL : KeyspaceEvent.HEXPIRE);
             return reply;
         };
     }
@@ -110,7 +111,7 @@ public final class FieldExpiryCommands {
                 hash.expireAt(name, 0);
                 return old == 0 ? NEVER_EXPIRES : CHANGED;
             });
-            hash.save("hpersist");
+            hash.save(KeyspaceEvent.HPERSIST);
             return reply;
         };
     }

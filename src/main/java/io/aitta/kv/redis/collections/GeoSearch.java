@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -215,7 +216,7 @@ final class GeoSearch implements Action {
         var stored = new SortedSetValue(call.replace(keys, destination, ValueType.VALUE_TYPE_SORTED_SET));
         matches.forEach(match -> stored.insert(
                 storesDistance ? new Entry(match.entry.member(), match.meters / unitMeters) : match.entry));
-        stored.save(isSearch ? "geosearchstore" : "georadiusstore");
+        stored.save(isSearch ? KeyspaceEvent.GEOSEARCHSTORE : KeyspaceEvent.GEORADIUSSTORE);
         return Replies.integer(matches.size());
     }
 

@@ -7,6 +7,7 @@ import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -163,7 +164,7 @@ public final class HashCommands {
         return keys -> {
             var hash = openToWrite(call, keys, call.from(2));
             long deleted = call.from(2).stream().filter(hash::delete).count();
-            hash.save("hdel");
+            hash.save(KeyspaceEvent.HDEL);
             return Replies.integer(deleted);
         };
     }
@@ -177,7 +178,7 @@ public final class HashCommands {
                 values.add(Replies.bulkOrNil(hash.get(name)));
                 hash.delete(name);
             }
-            hash.save("hdel");
+            hash.save(KeyspaceEvent.HDEL);
             return values.build();
         };
     }
@@ -191,7 +192,7 @@ public final class HashCommands {
                 throw new RedisException(ErrorReason.NOT_A_NUMBER, "ERR hash value is not an integer");
             }
             long sum = Decimal.add(old, amount);
-            put(call, keys, name, ByteString.copyFromUtf8(Long.toString(sum)));
+            put(call, keys, name, ByteString.copyFromUtf8(Long.toString(sum)), KeyspaceEvent.HINCRBY);
             return Replies.integer(sum);
         };
     }
@@ -201,15 +202,16 @@ public final class HashCommands {
         var name = call.fieldName(2);
         return keys -> {
             var sum = Numbers.add(field(call, keys), amount, "ERR hash value is not a float");
-            put(call, keys, name, sum);
+            put(call, keys, name, sum, KeyspaceEvent.HINCRBYFLOAT);
             return Replies.bulk(sum);
         };
     }
 
-    private static void put(Invocation call, KeySpace keys, ByteString name, ByteString value) throws Rejected {
+    private static void put(Invocation call, KeySpace keys, ByteString name, ByteString value, KeyspaceEvent event)
+            throws Rejected {
         var hash = openToWrite(call, keys, List.of(name));
         hash.put(name, value);
-        hash.save(call.text(0));
+        hash.save(event);
     }
 
     private static HashField field(ByteString name, ByteString value) {

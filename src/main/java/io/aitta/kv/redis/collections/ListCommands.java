@@ -9,6 +9,7 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Blocking;
@@ -75,8 +76,12 @@ public final class ListCommands {
         return call.choice(position, "LEFT", "RIGHT") == 0 ? LEFT : RIGHT;
     }
 
-    private static String event(End end, String verb) {
-        return (end == LEFT ? "l" : "r") + verb;
+    private static KeyspaceEvent pushEvent(End end) {
+        return end == LEFT ? KeyspaceEvent.LPUSH : KeyspaceEvent.RPUSH;
+    }
+
+    private static KeyspaceEvent popEvent(End end) {
+        return end == LEFT ? KeyspaceEvent.LPOP : KeyspaceEvent.RPOP;
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------
@@ -166,7 +171,7 @@ public final class ListCommands {
             var list = open(call, keys, 1);
             if (creates || list.size() > 0) {
                 items.forEach(item -> list.push(end, item));
-                list.save(event(end, "push"));
+                list.save(pushEvent(end));
             }
             return Replies.integer(list.size());
         };
@@ -210,7 +215,7 @@ public final class ListCommands {
 
     private static RedisReply take(ListValue list, End end) {
         var item = list.pop(end);
-        list.save(event(end, "pop"));
+        list.save(popEvent(end));
         return Replies.bulk(item);
     }
 
@@ -218,7 +223,7 @@ public final class ListCommands {
         var items = new ArrayList<ByteString>();
         list.visit(list.from(end).limited(0, count), item -> items.add(call.hold(item)));
         list.drop(end, items.size());
-        list.save(event(end, "pop"));
+        list.save(popEvent(end));
         return Replies.bulks(items);
     }
 
@@ -231,7 +236,7 @@ public final class ListCommands {
             // Pushing first keeps the key and its expiry time if a list of one item is rotated.
             var destination = open(call, keys, 2);
             destination.push(to, source.get(from == LEFT ? 0 : source.size() - 1));
-            destination.save(event(to, "push"));
+            destination.save(pushEvent(to));
             return take(call.bytes(1).equals(call.bytes(2)) ? open(call, keys, 1) : source, from);
         };
     }
@@ -247,7 +252,7 @@ public final class ListCommands {
                 // As in Redis, this aborts the transactions that WATCH the key, even if no element is removed.
                 list.touch();
             }
-            list.save("ltrim");
+            list.save(KeyspaceEvent.LTRIM);
             return Replies.OK;
         };
     }
@@ -262,7 +267,7 @@ public final class ListCommands {
                 throw new RedisException(list.size() == 0 ? "ERR no such key" : "ERR index out of range");
             }
             list.set(index(call, list), item);
-            list.save("lset");
+            list.save(KeyspaceEvent.LSET);
             return Replies.OK;
         };
     }
@@ -275,7 +280,7 @@ public final class ListCommands {
             if (list.size() > 0 && !list.insert(call.bytes(3), side, item)) {
                 return Replies.integer(-1);
             }
-            list.save("linsert");
+            list.save(KeyspaceEvent.LINSERT);
             return Replies.integer(list.size());
         };
     }
@@ -286,7 +291,7 @@ public final class ListCommands {
             var list = open(call, keys, 1);
             int removed =
                     list.remove(call.bytes(3), count < 0 ? RIGHT : LEFT, count == 0 ? list.size() : Math.abs(count));
-            list.save("lrem");
+            list.save(KeyspaceEvent.LREM);
             return Replies.integer(removed);
         };
     }

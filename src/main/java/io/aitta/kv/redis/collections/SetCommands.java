@@ -8,6 +8,7 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SET;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -34,9 +35,15 @@ import org.jspecify.annotations.Nullable;
 /** Commands on sets.  */
 public final class SetCommands {
     private enum Operator {
-        INTERSECTION,
-        DIFFERENCE,
-        UNION
+        INTERSECTION(KeyspaceEvent.SINTERSTORE),
+        DIFFERENCE(KeyspaceEvent.SDIFFSTORE),
+        UNION(KeyspaceEvent.SUNIONSTORE);
+
+        final KeyspaceEvent storeEvent;
+
+        Operator(KeyspaceEvent storeEvent) {
+            this.storeEvent = storeEvent;
+        }
     }
 
     /**
@@ -48,7 +55,7 @@ public final class SetCommands {
     private SetCommands() {}
 
     public static void register(Registry registry) {
-        registry.add("sadd", -3, GROW, Keys.ONE, call -> change(call, call.newValuesFrom(2), SetValue::add));
+        registry.add("sadd", -3, GROW, Keys.ONE, SetCommands::add);
         registry.add(
                 "scard",
                 2,
@@ -70,7 +77,7 @@ public final class SetCommands {
         registry.add("smismember", -3, READ, Keys.ONE, call -> keys -> contains(call, keys));
         registry.add("smove", 4, GROW, Keys.TWO, SetCommands::move);
         registry.add("spop", -2, SHRINK, Keys.ONE, SetCommands::pop);
-        registry.add("srem", -3, SHRINK, Keys.ONE, call -> change(call, call.from(2), SetValue::remove));
+        registry.add("srem", -3, SHRINK, Keys.ONE, SetCommands::remove);
         registry.add("sunion", -2, READ, Keys.ALL, SetCommands::union);
         registry.add("sunionstore", -3, GROW, Keys.ALL, call -> store(call, Operator.UNION));
     }
@@ -86,12 +93,21 @@ public final class SetCommands {
         return flags.build();
     }
 
-    private static Action change(Invocation call, List<ByteString> members, BiPredicate<SetValue, ByteString> change) {
+    private static Action add(Invocation call) {
+        return change(call, call.newValuesFrom(2), SetValue::add, KeyspaceEvent.SADD);
+    }
+
+    private static Action remove(Invocation call) {
+        return change(call, call.from(2), SetValue::remove, KeyspaceEvent.SREM);
+    }
+
+    private static Action change(
+            Invocation call, List<ByteString> members, BiPredicate<SetValue, ByteString> change, KeyspaceEvent event) {
         return keys -> {
             var set = open(call, keys, 1);
             long changed =
                     members.stream().filter(member -> change.test(set, member)).count();
-            set.save(call.text(0));
+            set.save(event);
             return Replies.integer(changed);
         };
     }
@@ -107,9 +123,9 @@ public final class SetCommands {
             if (!source.remove(member)) {
                 return Replies.flag(false);
             }
-            source.save("srem");
+            source.save(KeyspaceEvent.SREM);
             destination.add(member);
-            destination.save("sadd");
+            destination.save(KeyspaceEvent.SADD);
             return Replies.flag(true);
         };
     }
@@ -126,7 +142,7 @@ public final class SetCommands {
                 set.remove(member);
                 popped.addElements(Replies.bulk(member));
             }
-            set.save("spop");
+            set.save(KeyspaceEvent.SPOP);
             return call.size() == 3 ? popped.build() : Replies.firstOrNil(popped.build());
         };
     }
@@ -256,7 +272,7 @@ public final class SetCommands {
                 }
                 return true;
             });
-            result.save(call.text(0));
+            result.save(operator.storeEvent);
             return Replies.integer(result.size());
         };
     }

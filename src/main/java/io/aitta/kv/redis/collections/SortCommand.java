@@ -7,6 +7,7 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -143,7 +144,7 @@ public final class SortCommand implements Action {
         }
         var list = new ListValue(call.replace(keys, destination, ValueType.VALUE_TYPE_LIST));
         reply.getElementsList().forEach(value -> list.push(ListValue.End.RIGHT, value.getText()));
-        list.save("sortstore");
+        list.save(KeyspaceEvent.SORTSTORE);
         return Replies.integer(list.size());
     }
 

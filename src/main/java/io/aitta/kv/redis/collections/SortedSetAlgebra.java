@@ -6,6 +6,7 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Definition;
@@ -39,9 +40,15 @@ public final class SortedSetAlgebra implements Action {
             List.of((one, other) -> zeroIfNan(one + other), Math::min, Math::max);
 
     private enum Operator {
-        INTERSECTION,
-        DIFFERENCE,
-        UNION
+        INTERSECTION(KeyspaceEvent.ZINTERSTORE),
+        DIFFERENCE(KeyspaceEvent.ZDIFFSTORE),
+        UNION(KeyspaceEvent.ZUNIONSTORE);
+
+        final KeyspaceEvent storeEvent;
+
+        Operator(KeyspaceEvent storeEvent) {
+            this.storeEvent = storeEvent;
+        }
     }
 
     private enum Output {
@@ -148,7 +155,7 @@ public final class SortedSetAlgebra implements Action {
         }
         var result = new SortedSetValue(call.replace(keys, 1, ValueType.VALUE_TYPE_SORTED_SET));
         entries.forEach(result::insert);
-        result.save(call.text(0));
+        result.save(operator.storeEvent);
         return Replies.integer(result.size());
     }
 

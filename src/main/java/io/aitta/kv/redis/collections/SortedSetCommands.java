@@ -6,6 +6,7 @@ import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SORTED_SET;
 
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -156,7 +157,7 @@ public final class SortedSetCommands {
                 }
                 sum = has("INCR") ? Replies.number(score) : sum;
             }
-            set.save(has("INCR") ? "zincr" : "zadd");
+            set.save(has("INCR") ? KeyspaceEvent.ZINCR : KeyspaceEvent.ZADD);
             return has("INCR") ? sum : Replies.integer(changed);
         }
 
@@ -172,7 +173,7 @@ public final class SortedSetCommands {
         return keys -> {
             var set = open(call, keys, 1);
             long removed = call.from(2).stream().filter(set::remove).count();
-            set.save("zrem");
+            set.save(KeyspaceEvent.ZREM);
             return Replies.integer(removed);
         };
     }
@@ -218,7 +219,7 @@ public final class SortedSetCommands {
     /** Pops up to {@code count} members, and returns an array of member and score for each. */
     private static List<RedisReply> take(SortedSetValue set, boolean highest, long count) {
         var entries = set.take(SortedSetValue.ALL.directed(highest).limited(0, count));
-        set.save(highest ? "zpopmax" : "zpopmin");
+        set.save(highest ? KeyspaceEvent.ZPOPMAX : KeyspaceEvent.ZPOPMIN);
         return entries.stream()
                 .map(entry -> Replies.array(elements(entry, true)))
                 .toList();

@@ -7,6 +7,7 @@ import static io.aitta.kv.redis.collections.SortedSetCommands.elements;
 import static io.aitta.kv.redis.collections.SortedSetCommands.open;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -30,9 +31,15 @@ public final class SortedSetRanges {
     private static final ByteString INCLUSIVE = ByteString.copyFromUtf8("[");
 
     private enum By {
-        RANK,
-        SCORE,
-        LEX
+        RANK(KeyspaceEvent.ZREMRANGEBYRANK),
+        SCORE(KeyspaceEvent.ZREMRANGEBYSCORE),
+        LEX(KeyspaceEvent.ZREMRANGEBYLEX);
+
+        final KeyspaceEvent removalEvent;
+
+        By(KeyspaceEvent removalEvent) {
+            this.removalEvent = removalEvent;
+        }
     }
 
     /** A parsed range argument, which can be resolved to a {@link Window} once the set is open. */
@@ -71,7 +78,7 @@ public final class SortedSetRanges {
         return keys -> {
             var set = open(call, keys, 1);
             long removed = set.remove(range.in(set));
-            set.save(call.text(0));
+            set.save(by.removalEvent);
             return Replies.integer(removed);
         };
     }
@@ -102,7 +109,7 @@ public final class SortedSetRanges {
                 result.insert(entry);
                 return true;
             });
-            result.save("zrangestore");
+            result.save(KeyspaceEvent.ZRANGESTORE);
             return Replies.integer(result.size());
         };
     }

@@ -4,7 +4,7 @@ import static io.aitta.kv.redis.streams.Streams.require;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
@@ -78,7 +78,7 @@ final class IdempotentAdd {
             ids.configure(
                     seconds != 0 ? seconds : ids.stored().getDurationSeconds(),
                     perProducer != 0 ? perProducer : ids.stored().getMaxIdsPerProducer());
-            stream.save(KeySpace.SILENT);
+            stream.save(KeyspaceEvent.SILENT);
             return Replies.OK;
         };
     }
@@ -117,7 +117,7 @@ final class IdempotentAdd {
                             "the entry has an idempotent ID already, and Aitta keeps one for each entry");
                 }
                 ids.add(producer, name, entry, keys.clockMillis());
-                stream.save(KeySpace.SILENT);
+                stream.save(KeyspaceEvent.SILENT);
             }
             return Replies.OK;
         };

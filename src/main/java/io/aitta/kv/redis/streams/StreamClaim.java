@@ -3,6 +3,7 @@ package io.aitta.kv.redis.streams;
 import static io.aitta.kv.redis.streams.Streams.require;
 
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -26,7 +27,7 @@ final class StreamClaim {
     private final StreamValue stream;
     private final ConsumerGroup group;
     private final ConsumerGroup.Member consumer;
-    private final String event;
+    private final KeyspaceEvent event;
     private final RedisReply.Builder claimed = Replies.array();
     private final RedisReply.Builder deleted = Replies.array();
 

@@ -8,6 +8,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Arguments;
@@ -80,13 +81,13 @@ public final class StreamCommands {
             var original = name.flatMap(known -> original(stream, options.producer(), known, given, keys));
             if (original.isPresent()) {
                 stream.idempotentIds().countDuplicate();
-                stream.save(KeySpace.SILENT);
+                stream.save(KeyspaceEvent.SILENT);
                 return Streams.reply(original.get());
             }
             var id = nextId(stream.lastId(), given, hasSequence, keys.clockMillis());
             stream.add(id, fields);
             name.ifPresent(known -> stream.idempotentIds().add(options.producer(), known, id, keys.clockMillis()));
-            stream.save("xadd");
+            stream.save(KeyspaceEvent.XADD);
             options.trim(call, keys);
             return Streams.reply(id);
         };
@@ -228,7 +229,7 @@ public final class StreamCommands {
                     ? stream.trim(count, lastRemovable, isApproximate)
                     : stream.trim(count, lastRemovable, references);
             if (removed > 0) {
-                stream.save("xtrim");
+                stream.save(KeyspaceEvent.XTRIM);
             }
             return removed;
         }
@@ -244,7 +245,7 @@ public final class StreamCommands {
             var stream = Streams.open(call, keys, 1);
             long deleted = ids.stream().filter(stream::delete).count();
             if (deleted > 0) {
-                stream.save("xdel");
+                stream.save(KeyspaceEvent.XDEL);
             }
             return Replies.integer(deleted);
         };
@@ -311,7 +312,7 @@ public final class StreamCommands {
                     id,
                     added < 0 ? stream.entriesAdded() : added,
                     deleted.equals(StreamId.ZERO) ? stream.maxDeletedId() : deleted);
-            stream.save("xsetid");
+            stream.save(KeyspaceEvent.XSETID);
             return Replies.OK;
         };
     }

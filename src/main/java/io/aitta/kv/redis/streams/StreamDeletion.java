@@ -4,6 +4,7 @@ import static io.aitta.kv.redis.streams.Streams.require;
 
 import com.google.common.base.Enums;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -55,7 +56,7 @@ final class StreamDeletion implements Action {
         var results = new Aggregate(call, Replies.array());
         ids.forEach(id -> results.add(Replies.integer(delete(stream, id))));
         if (stream.exists()) {
-            stream.save(stream.entries().size() < length ? "xdel" : KeySpace.SILENT);
+            stream.save(stream.entries().size() < length ? KeyspaceEvent.XDEL : KeyspaceEvent.SILENT);
         }
         return results.build();
     }

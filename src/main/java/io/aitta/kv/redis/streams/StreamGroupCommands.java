@@ -2,7 +2,7 @@ package io.aitta.kv.redis.streams;
 
 import static io.aitta.kv.redis.streams.Streams.require;
 
-import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
@@ -14,7 +14,6 @@ import io.aitta.kv.stream.StreamValue;
 import io.aitta.proto.record.v1.StreamDelivery;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.function.LongUnaryOperator;
 
@@ -31,20 +30,20 @@ final class StreamGroupCommands {
         return switch (call.word(1)) {
             case "CREATE", "SETID" -> position(call, call.word(1).equals("CREATE"));
             case "DESTROY" ->
-                change(withSize(call, 4), false, (stream, now) -> {
+                change(withSize(call, 4), KeyspaceEvent.XGROUP_DESTROY, false, (stream, now) -> {
                     var group = stream.group(call.bytes(3));
                     group.ifPresent(stream::destroy);
                     return Replies.flag(group.isPresent());
                 });
             case "CREATECONSUMER" ->
-                change(withSize(call, 5), false, (stream, now) -> {
+                change(withSize(call, 5), KeyspaceEvent.XGROUP_CREATECONSUMER, false, (stream, now) -> {
                     var group = Streams.subcommandGroup(call, stream);
                     long before = group.consumerCount();
                     group.consumerOrNew(Streams.newName(call, 4), now);
                     return Replies.integer(group.consumerCount() - before);
                 });
             case "DELCONSUMER" ->
-                change(withSize(call, 5), false, (stream, now) -> {
+                change(withSize(call, 5), KeyspaceEvent.XGROUP_DELCONSUMER, false, (stream, now) -> {
                     var consumer = Streams.subcommandGroup(call, stream).consumer(call.bytes(4));
                     return Replies.integer(consumer.map(Member::delete).orElse(0L));
                 });
@@ -69,7 +68,7 @@ final class StreamGroupCommands {
         return call;
     }
 
-    private static Action change(Invocation call, boolean mayCreate, Subcommand subcommand) {
+    private static Action change(Invocation call, KeyspaceEvent event, boolean mayCreate, Subcommand subcommand) {
         return keys -> {
             var stream = Streams.open(call, keys, 2);
             require(
@@ -77,7 +76,7 @@ final class StreamGroupCommands {
                     "The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the"
                             + " MKSTREAM option to create an empty stream automatically.");
             var reply = subcommand.run(stream, keys.clockMillis());
-            stream.save("xgroup-" + call.text(1).toLowerCase(Locale.ROOT));
+            stream.save(event);
             return reply;
         };
     }
@@ -96,7 +95,8 @@ final class StreamGroupCommands {
             }
         }
         long entriesRead = read;
-        return change(call, mayCreate, (stream, now) -> {
+        var event = isCreate ? KeyspaceEvent.XGROUP_CREATE : KeyspaceEvent.XGROUP_SETID;
+        return change(call, event, mayCreate, (stream, now) -> {
             var id = text.equals("$") ? stream.lastId() : isCreate ? Streams.id(text) : Streams.bound(text, false);
             if (isCreate && stream.group(call.bytes(3)).isPresent()) {
                 throw new RedisException("BUSYGROUP Consumer Group name already exists");
@@ -115,7 +115,7 @@ final class StreamGroupCommands {
                     .map(group -> ids.stream().filter(group::acknowledge).count())
                     .orElse(0L);
             if (count > 0) {
-                stream.save(KeySpace.SILENT);
+                stream.save(KeyspaceEvent.SILENT);
             }
             return Replies.integer(count);
         };
@@ -167,7 +167,7 @@ final class StreamGroupCommands {
                     released++;
                 }
             }
-            stream.save(KeySpace.SILENT);
+            stream.save(KeyspaceEvent.SILENT);
             return Replies.integer(released);
         };
     }

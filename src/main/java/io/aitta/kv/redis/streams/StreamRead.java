@@ -4,6 +4,7 @@ import static io.aitta.kv.redis.streams.Streams.require;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.Blocking;
@@ -186,7 +187,7 @@ final class StreamRead {
         for (int i = 0; i < streams.size(); i++) {
             var stream = Streams.open(call, keys, firstKey + i);
             var readers = groupOf(call, stream, i);
-            String event = Streams.consumerEvent(readers, name);
+            KeyspaceEvent event = Streams.consumerEvent(readers, name);
             var delivery = new Delivery(stream, readers, readers.consumerOrNew(name, now), call, now);
             var entries = after.get(i) == null ? deliver(delivery) : redeliver(delivery, after.get(i));
             if (!entries.isEmpty() || after.get(i) != null) {

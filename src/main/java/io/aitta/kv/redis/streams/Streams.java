@@ -3,6 +3,7 @@ package io.aitta.kv.redis.streams;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.Invocation;
@@ -71,8 +72,8 @@ public final class Streams {
      * The keyspace event for a command that creates its consumer if the consumer is missing. Must be called before the
      * consumer is created.
      */
-    static String consumerEvent(ConsumerGroup group, ByteString consumer) {
-        return group.consumer(consumer).isEmpty() ? "xgroup-createconsumer" : KeySpace.SILENT;
+    static KeyspaceEvent consumerEvent(ConsumerGroup group, ByteString consumer) {
+        return group.consumer(consumer).isEmpty() ? KeyspaceEvent.XGROUP_CREATECONSUMER : KeyspaceEvent.SILENT;
     }
 
     public static void require(boolean condition, String message) {

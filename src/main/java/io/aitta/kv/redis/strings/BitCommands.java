@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -119,7 +120,7 @@ public final class BitCommands {
 
     static void saveIfChanged(StringValue string) throws Rejected {
         if (string.isWritten()) {
-            string.save("setbit");
+            string.save(KeyspaceEvent.SETBIT);
         }
     }
 

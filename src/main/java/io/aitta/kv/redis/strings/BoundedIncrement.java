@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -137,7 +138,7 @@ final class BoundedIncrement implements Action {
                 key,
                 ByteString.copyFromUtf8(Decimal.format(next)),
                 keepsExpiry ? keys.keptExpiry(key, call.defaultTimeToLiveMillis()) : expiresAtMillis,
-                isDecimal ? "incrbyfloat" : "incrby");
+                isDecimal ? KeyspaceEvent.INCRBYFLOAT : KeyspaceEvent.INCRBY);
         return reply(next, added);
     }
 

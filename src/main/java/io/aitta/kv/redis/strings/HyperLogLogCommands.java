@@ -5,6 +5,7 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -86,6 +87,7 @@ public final class HyperLogLogCommands {
         if (value.size() > call.table().getMaxValueBytes()) {
             throw RedisException.tooLarge("string", call.table().getMaxValueBytes());
         }
-        keys.put(call.bytes(1), value, keys.keptExpiry(call.bytes(1), call.defaultTimeToLiveMillis()), "pfadd");
+        var key = call.bytes(1);
+        keys.put(key, value, keys.keptExpiry(key, call.defaultTimeToLiveMillis()), KeyspaceEvent.PFADD);
     }
 }

@@ -7,6 +7,7 @@ import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Arguments;
@@ -195,7 +196,7 @@ public final class StringCommands {
             if (keepsExpiry) {
                 // Name the keyspace event explicitly. Otherwise the kept expiry time would also cause the event
                 // "expire".
-                keys.put(key, value, keys.keptExpiry(key, 0), "set");
+                keys.put(key, value, keys.keptExpiry(key, 0), KeyspaceEvent.SET);
             } else {
                 keys.put(key, value, expiresAtMillis != 0 ? expiresAtMillis : defaultExpiry(call, keys));
             }
@@ -362,7 +363,7 @@ public final class StringCommands {
         String amount = Numbers.decimal(call.text(2), "ERR increment would produce NaN or Infinity");
         return keys -> {
             var sum = Numbers.add(Strings.get(keys, key), amount, "ERR value is not a valid float");
-            keys.put(key, sum, keys.keptExpiry(key, call.defaultTimeToLiveMillis()), "incrbyfloat");
+            keys.put(key, sum, keys.keptExpiry(key, call.defaultTimeToLiveMillis()), KeyspaceEvent.INCRBYFLOAT);
             return Replies.bulk(sum);
         };
     }

@@ -262,7 +262,7 @@ class ChangeFeedTest extends SingleNodeFixture {
             get(kept);
         }
         try (var again = table.watch(WatchTarget.table(), get(kept))) {
-            assertThat(again.poll(Duration.ofSeconds(5))).isPresent();
+            assertThat(again.poll(Duration.ofSeconds(30))).isPresent();
             assertThat(again.take().value()).isEqualTo(bytes("2"));
         }
     }

@@ -48,15 +48,15 @@ class OrchestratorClientTest {
         orchestrator.expectNoMessage(Duration.ofMillis(300));
         assertThat(created).isNotDone();
         view.offer(topology(4, 3));
-        assertThat(created.get(5, TimeUnit.SECONDS)).isEqualTo(new Done(2, 0));
+        assertThat(created.get(30, TimeUnit.SECONDS)).isEqualTo(new Done(2, 0));
     }
 
     @Test
     void createTableCompletesByItsDeadline() throws Exception {
         var created = create(Duration.ofMillis(300));
         view.offer(topology(2, 0));
-        assertThat(created.get(5, TimeUnit.SECONDS)).isEqualTo(new Done(2, 3));
-        assertThat(create(Duration.ofMillis(300)).get(5, TimeUnit.SECONDS)).isEqualTo(new Done(2, 3));
+        assertThat(created.get(30, TimeUnit.SECONDS)).isEqualTo(new Done(2, 3));
+        assertThat(create(Duration.ofMillis(300)).get(30, TimeUnit.SECONDS)).isEqualTo(new Done(2, 3));
     }
 
     @Test

@@ -144,9 +144,9 @@ class OrchestratorTest {
             first.tell(create("t", 1, OptionalInt.of(1), LONG));
             var created = awaitTable("t");
             report(first, created.partition(0), 1, "n1");
-            requester.expectMessageClass(Done.class, Duration.ofSeconds(5));
+            requester.expectMessageClass(Done.class, Duration.ofMillis(LONG));
             first.tell(drop("t", LONG));
-            requester.expectMessageClass(Done.class, Duration.ofSeconds(5));
+            requester.expectMessageClass(Done.class, Duration.ofMillis(LONG));
         }
         Topology last = current();
         assertThat(last.epoch().value()).isGreaterThan(64);
@@ -158,7 +158,7 @@ class OrchestratorTest {
         assertThat(at(2).table("t")).isPresent();
         assertThat(at(64).epoch()).isEqualTo(new Epoch(64));
         assertThat(at(0)).isEqualTo(Topology.EMPTY);
-        assertThat(store().loadAt(new Epoch(10_000)).toCompletableFuture().get(5, TimeUnit.SECONDS))
+        assertThat(store().loadAt(new Epoch(10_000)).toCompletableFuture().get(LONG, TimeUnit.MILLISECONDS))
                 .isInstanceOf(MetaStore.Loaded.Absent.class);
     }
 
@@ -518,7 +518,7 @@ class OrchestratorTest {
         meta.arriveLate();
         for (int i = 0; i < 3; i++) {
             second.tell(again(request));
-            assertThat(requester.expectMessageClass(Done.class, Duration.ofSeconds(5)))
+            assertThat(requester.expectMessageClass(Done.class, Duration.ofMillis(LONG)))
                     .as("%s", death)
                     .isEqualTo(new Done(2, 0));
         }
@@ -629,7 +629,7 @@ class OrchestratorTest {
                 stale.clusterId(), new Epoch(9), List.of(new KnownCluster.MetaMember(new NodeId("n2"), "i-n2", false)));
         come(second, "n2", moved);
         registrar.fishForMessage(
-                Duration.ofSeconds(5),
+                Duration.ofMillis(LONG),
                 message -> message.equals(new Welcome(moved))
                         ? FishingOutcomes.complete()
                         : FishingOutcomes.continueAndIgnore());
@@ -852,7 +852,7 @@ class OrchestratorTest {
         assertThat(KnownCluster.of(current()).initialVoters()).containsExactly(new NodeId("n1"));
         come(orchestrator, "n2");
         registrar.fishForMessage(
-                Duration.ofSeconds(5),
+                Duration.ofMillis(LONG),
                 message -> message instanceof Welcome welcome
                                 && welcome.cluster().meta().size() == 3
                         ? FishingOutcomes.complete()
@@ -925,7 +925,7 @@ class OrchestratorTest {
 
     private KnownCluster welcome() {
         return registrar
-                .expectMessageClass(Welcome.class, Duration.ofSeconds(5))
+                .expectMessageClass(Welcome.class, Duration.ofMillis(LONG))
                 .cluster();
     }
 
@@ -943,13 +943,13 @@ class OrchestratorTest {
 
     private <T extends RegistrarMessage> T next(Class<T> type) {
         var fished = registrar.fishForMessage(
-                Duration.ofSeconds(5),
+                Duration.ofMillis(LONG),
                 message -> type.isInstance(message) ? FishingOutcomes.complete() : FishingOutcomes.continueAndIgnore());
         return type.cast(fished.get(0));
     }
 
     private void awaitRejection(Runnable hello) {
-        registrar.awaitAssert(Duration.ofSeconds(5), Duration.ofMillis(100), () -> {
+        registrar.awaitAssert(Duration.ofMillis(LONG), Duration.ofMillis(100), () -> {
             hello.run();
             var rejected = registrar.expectMessageClass(JoinRejected.class, Duration.ofMillis(100));
             assertThat(rejected.reason()).isEqualTo(ErrorReason.NODE_ID_IN_USE);
@@ -959,7 +959,7 @@ class OrchestratorTest {
     }
 
     private Topology awaitEpoch(long epoch) {
-        registrar.awaitAssert(Duration.ofSeconds(5), () -> {
+        registrar.awaitAssert(Duration.ofMillis(LONG), () -> {
             assertThat(last.epoch().value()).isGreaterThanOrEqualTo(epoch);
             return null;
         });
@@ -967,7 +967,7 @@ class OrchestratorTest {
     }
 
     private TableInfo awaitTable(String name) {
-        registrar.awaitAssert(Duration.ofSeconds(5), () -> {
+        registrar.awaitAssert(Duration.ofMillis(LONG), () -> {
             assertThat(last.table(name)).isPresent();
             return null;
         });
@@ -1017,12 +1017,12 @@ class OrchestratorTest {
         orchestrator.tell(new ReportPrimaries(IntStream.range(0, partitions)
                 .mapToObj(partition -> new PrimaryReport(table.partition(partition), primary))
                 .toList()));
-        registrar.awaitAssert(Duration.ofSeconds(5), () -> {
+        registrar.awaitAssert(Duration.ofMillis(LONG), () -> {
             assertThat(current().partitionsOf(name))
                     .allMatch(partition -> partition.primary().isPresent());
             return null;
         });
-        return requester.expectMessageClass(Done.class, Duration.ofSeconds(5));
+        return requester.expectMessageClass(Done.class, Duration.ofMillis(LONG));
     }
 
     private Change drop(String name, long millis) {

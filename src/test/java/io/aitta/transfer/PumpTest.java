@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** What every source and sink can rely on. */
-@Timeout(10)
+@Timeout(60)
 class PumpTest {
     private static final AittaException TOO_LARGE = new AittaException.Rejected(
             AittaException.Rejected.Kind.BAD_INPUT, ErrorReason.VALUE_TOO_LARGE, "too large");

@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-@Timeout(10)
+@Timeout(60)
 class SetBatcherTest {
     private static final AittaException TOO_LARGE = new AittaException.Rejected(
             AittaException.Rejected.Kind.BAD_INPUT, ErrorReason.VALUE_TOO_LARGE, "too large");

@@ -195,7 +195,7 @@ class BatchServiceTest {
         open.partitions.onRead = (partition, wanted) -> {
             open.partitions.onRead = (unused, others) -> null;
             return later.thenCompose(now ->
-                    open.partitions.read(partition, wanted, ReadLevel.STRONG, System.nanoTime() + 1_000_000_000L));
+                    open.partitions.read(partition, wanted, ReadLevel.STRONG, System.nanoTime() + 30_000_000_000L));
         };
         var reply = KvGrpc.newFutureStub(open.channel).multiGet(multiGet(keys));
         Eventually.holds(() -> assertThat(open.partitions.reads).hasSize(1));

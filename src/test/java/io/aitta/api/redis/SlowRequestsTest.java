@@ -21,7 +21,7 @@ class SlowRequestsTest extends RedisNodeFixture {
         var script = CompletableFuture.supplyAsync(() -> client.call("EVAL", "while true do end", "0"));
         long begun = System.nanoTime();
         int served = 0;
-        long longestNanos = 0;
+        long lastSentNanos = 0;
         while (!script.isDone()) {
             if (++served == 50) {
                 // Together they have more commands than the node admits, and all of them wait for the script.
@@ -29,12 +29,14 @@ class SlowRequestsTest extends RedisNodeFixture {
             }
             long sent = System.nanoTime();
             assertThat(bystander.call("INCR", "n")).isEqualTo((long) served);
-            longestNanos = Math.max(longestNanos, System.nanoTime() - sent);
+            lastSentNanos = sent - begun;
         }
         long scriptNanos = System.nanoTime() - begun;
         assertThat(script.join()).asString().contains("exceeded the time limit");
         assertThat(scriptNanos).isGreaterThan(4_500_000_000L);
-        assertThat(longestNanos).isLessThan(scriptNanos / 3);
+        // A request that waited for the script would be the last one, and would have been sent soon after the pipelines.
+        assertThat(served).isGreaterThan(50);
+        assertThat(lastSentNanos).isGreaterThan(1_500_000_000L);
         for (var pipeline : pipelines) {
             for (int i = 0; i < 1000; i++) {
                 assertThat(pipeline.reply()).isInstanceOf(Long.class);

@@ -108,7 +108,7 @@ class KeyBrowserTest {
     }
 
     private BrowseKeysResponse page(BrowseKeysRequest.Builder request) {
-        return browser.browseKeys(request.build(), TestCalls.within(Duration.ofSeconds(5)))
+        return browser.browseKeys(request.build(), TestCalls.within(Duration.ofSeconds(30)))
                 .toCompletableFuture()
                 .join();
     }

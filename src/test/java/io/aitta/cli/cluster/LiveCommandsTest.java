@@ -37,12 +37,15 @@ import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.TopologyHistory;
+import io.grpc.Context;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -563,10 +566,13 @@ class LiveCommandsTest extends SingleNodeFixture {
 
     @Test
     void aNodeThatDoesNotRespondDoesNotProlongTheWait() throws Exception {
-        proxy.hangOn(request -> true);
-        long begin = System.nanoTime();
+        var millisToDeadline = new CopyOnWriteArrayList<Long>();
+        proxy.hangOn(request -> {
+            millisToDeadline.add(Context.current().getDeadline().timeRemaining(TimeUnit.MILLISECONDS));
+            return true;
+        });
         var result = shell.run("-o", "json", "wait-healthy", "--timeout", "100ms");
-        assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(Duration.ofSeconds(4));
+        assertThat(millisToDeadline).allMatch(millis -> millis <= 100);
         assertThat(result.status()).isEqualTo(1);
         assertThat(result.err()).contains("not healthy within 100ms: ");
         var json = new ObjectMapper().readTree(result.out());

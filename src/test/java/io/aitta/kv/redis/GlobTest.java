@@ -3,9 +3,9 @@ package io.aitta.kv.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.CpuTime;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -49,19 +49,21 @@ class GlobTest {
     @Test
     void noPatternTakesLong() {
         var glob = new Glob(bytes("a*a*a*a*a*a*a*a*a*a*a*a*a*b"));
-        Assertions.assertTimeout(Duration.ofSeconds(5), () -> assertThat(glob.matches(bytes("a".repeat(10_000))))
-                .isFalse());
+        var took = CpuTime.of(
+                () -> assertThat(glob.matches(bytes("a".repeat(10_000)))).isFalse());
+        assertThat(took).isLessThan(Duration.ofSeconds(5));
     }
 
     @Test
     void aLongSetTakesNoLongerThanAShortOne() {
         var glob = new Glob(bytes("*[" + "b".repeat(Glob.MAX_BYTES - 3) + "]"));
         byte[] key = bytes("a".repeat(1_000));
-        Assertions.assertTimeout(Duration.ofSeconds(5), () -> {
+        var took = CpuTime.of(() -> {
             for (int i = 0; i < 5_000; i++) {
                 assertThat(glob.matches(key)).isFalse();
             }
         });
+        assertThat(took).isLessThan(Duration.ofSeconds(5));
     }
 
     @Test

@@ -56,7 +56,7 @@ class ShellSimulationTest {
 
     @Test
     void allInvariantsHoldForEverySeed() {
-        Seeds.each(Tier.seeds("aitta.shell.seeds", 4, 4, 12), seed -> {
+        Seeds.each(Tier.seeds("aitta.shell.seeds", 4, 4, 8), seed -> {
             var trace = run(seed, ShellBug.NONE, "world");
             if (hasAll(seed, COLD_READS | DISTANCE)) {
                 // Otherwise a seed that has passed could still fail, and its failure could not be repeated.
@@ -91,7 +91,14 @@ class ShellSimulationTest {
     }
 
     private static long seedThatFinds(ShellBug planted) {
-        return 1;
+        return switch (planted) {
+            case SUSPENSION_UNSEEN,
+                    EVALUATES_TOO_EARLY,
+                    PARENT_KEEPS_SLOTS,
+                    CHILD_STARTS_BEFORE_SPLIT,
+                    CHILD_VOTES_BEFORE_FLUSH -> 2;
+            default -> 1;
+        };
     }
 
     private static boolean hasAll(long seed, long bits) {

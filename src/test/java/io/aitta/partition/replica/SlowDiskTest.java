@@ -32,8 +32,6 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(120)
 @Tag("slow")
 class SlowDiskTest extends LiveGroup {
-    private static final Duration TAKE_OVER = Duration.ofSeconds(5);
-
     @Test
     void anotherPrimaryTakesOverFromAJournalThatHangsAndItsNodeForwardsWrites() {
         var old = primaryOfThree();
@@ -144,10 +142,10 @@ class SlowDiskTest extends LiveGroup {
         node.router.write(
                 List.of(PartitionAccess.Write.toKeys(P, -1, set)),
                 Acknowledgement.QUORUM,
-                System.nanoTime() + TimeUnit.SECONDS.toNanos(10),
+                System.nanoTime() + TimeUnit.SECONDS.toNanos(30),
                 WritePolicy.KEEP_TRYING,
                 written -> response.complete(written.reply()));
-        return response.orTimeout(20, TimeUnit.SECONDS);
+        return response.orTimeout(40, TimeUnit.SECONDS);
     }
 
     private static void assertRejected(CompletableFuture<WriteReply> response, String reason) {
@@ -155,11 +153,10 @@ class SlowDiskTest extends LiveGroup {
                 .contains(reason));
     }
 
+    /** {@link HangingJournalTest} checks how soon. */
     private void awaitTakeOverFrom(LiveNode old) {
-        long begin = System.nanoTime();
         otherThan(old).await("another node is primary", () -> nodes.stream()
                 .anyMatch(node -> node != old && node.isPrimary(P)));
-        assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(TAKE_OVER);
     }
 
     private void awaitRecoveryOf(LiveNode node) {

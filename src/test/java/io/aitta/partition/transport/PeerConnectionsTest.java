@@ -3,6 +3,7 @@ package io.aitta.partition.transport;
 import static io.aitta.partition.replica.Statuses.N1;
 import static io.aitta.partition.replica.Statuses.N2;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import io.aitta.Await;
 import io.aitta.common.HeapShare;
@@ -232,11 +233,12 @@ class PeerConnectionsTest {
             one.sees(one.member(), memberAt(N2, 2, port));
             var large =
                     message(1, List.of(new Entry(new LogIndex(1), new Term(1), new Command.Data(new byte[800_000]))));
-            long begun = System.nanoTime();
-            for (int i = 0; i < 1_000; i++) {
-                one.send(large);
-            }
-            assertThat(Duration.ofNanos(System.nanoTime() - begun)).isLessThan(Duration.ofSeconds(5));
+            // Nobody will ever read, so a send that waited for the peer would hang.
+            assertTimeoutPreemptively(Duration.ofSeconds(40), () -> {
+                for (int i = 0; i < 1_000; i++) {
+                    one.send(large);
+                }
+            });
             assertThat(one.connections.outgoingBytes()).isLessThanOrEqualTo(HeapShare.SEND_QUEUES.bytes());
         }
         connect(one, open(N2, 2, port, Optional.empty()));

@@ -453,14 +453,14 @@ class PlannerTest {
     }
 
     @Test
-    void aLearnerMakesWayForAVoterThatHasNoOtherNode() {
+    void aLearnerIsPromotedIfAVoterHasNoOtherNode() {
         var world = new PlanWorld()
                 .nodes("n1", "n2", "n3")
                 .table("t", 3, "n1 n2 +n3")
                 .change("t", table -> table.withLearners("z", 1));
         world.settle();
         assertThat(world.partition("t", 0).voters()).hasSize(3);
-        assertThat(world.done).hasSize(2);
+        assertThat(world.done).singleElement().matches(PlannedMove::promotes);
     }
 
     // ---- _meta ----------------------------------------------------------------------------------------------------

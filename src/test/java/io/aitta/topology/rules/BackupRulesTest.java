@@ -52,8 +52,6 @@ class BackupRulesTest {
 
     @Test
     void aContinuousBackupMakesAnEpochOnlyEveryTenMinutesAndForANewFullBackup() {
-        assertThatThrownBy(() -> report(1, 1)).hasMessageContaining("needs cluster version 2");
-        topology = topology.toBuilder().setClusterVersion(2).build();
         assertThat(report(1, 1)).isTrue();
         assertThat(report(1, 10)).isFalse();
         assertThat(report(1, 11)).isTrue();

@@ -34,6 +34,7 @@
     <!-- The profile 'nightly' raises the numbers of seeds, and replaces this tag by one that no test has. -->
     <aitta.nightly>false</aitta.nightly>
     <aitta.excluded>nightly</aitta.excluded>
+    <aitta.timing>false</aitta.timing>
     <!-- Only the profiles 'dist' and 'packaging' build the distribution. -->
     <aitta.dist.phase>none</aitta.dist.phase>
 
@@ -541,6 +542,7 @@
           <classesDirectory>${project.build.outputDirectory}</classesDirectory>
           <systemPropertyVariables>
             <aitta.multijvm.packaged>true</aitta.multijvm.packaged>
+            <aitta.timing>${aitta.timing}</aitta.timing>
             <aitta.slow>${aitta.slow}</aitta.slow>
             <aitta.nightly>${aitta.nightly}</aitta.nightly>
           </systemPropertyVariables>
@@ -632,7 +634,7 @@
                 </configuration>
               </execution>
               <execution>
-                <!-- Tests that assert short times, or take all CPU time. The goal 'verify' above reports their failures too. -->
+                <!-- Tests that take all CPU time, or in which no node may pause. The goal 'verify' above reports their failures too. -->
                 <id>alone</id>
                 <goals><goal>integration-test</goal></goals>
                 <configuration><groups>alone &amp; !shared</groups></configuration>
@@ -653,6 +655,16 @@
       <properties>
         <aitta.nightly>true</aitta.nightly>
         <aitta.excluded>unused</aitta.excluded>
+      </properties>
+    </profile>
+    <profile>
+      <!-- mvn verify -Ptiming: a benchmark for an idle machine. It enforces the time limits that the documentation states. -->
+      <id>timing</id>
+      <properties>
+        <aitta.slow>true</aitta.slow>
+        <aitta.tests>timing</aitta.tests>
+        <aitta.its>timing</aitta.its>
+        <aitta.timing>true</aitta.timing>
       </properties>
     </profile>
     <profile>

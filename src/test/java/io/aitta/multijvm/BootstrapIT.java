@@ -20,7 +20,6 @@ class BootstrapIT {
     final Stage stage = new Stage();
 
     @Test
-    @Tag("nightly")
     void seedsThatEachListThemselvesFirstBootstrapOneCluster() throws IOException {
         var cluster = stage.cluster(Cluster.Plan.of(3));
         var n1 = cluster.node(1);
@@ -60,6 +59,7 @@ class BootstrapIT {
     }
 
     @Test
+    @Tag("shared")
     void aNodeIsAliveButNotReadyUntilItsMajorityReturns() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var n1 = cluster.node(1);

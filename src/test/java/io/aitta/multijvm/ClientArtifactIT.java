@@ -9,14 +9,12 @@ import io.aitta.testkit.AittaExtension;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The program in docs/CLIENTS.md runs in an empty project that has only the dependency from that page. */
-@Tag("packaging")
 @Timeout(360)
 class ClientArtifactIT {
     private static final Path PAGE = Path.of("docs", "CLIENTS.md");

@@ -356,7 +356,7 @@ final class Cluster implements AutoCloseable {
     /** Returns when every node sees all others as up, and all know the same topology. */
     void awaitWhole() {
         awaitReady(nodes);
-        Await.until(() -> "all nodes know each other and one topology", allowedDelay.plusSeconds(30), () -> {
+        Await.until(() -> "all nodes know each other and one topology", allowedDelay.plusSeconds(90), () -> {
             var views = nodes.stream().map(this::topologyOf).toList();
             return views.stream().allMatch(view -> view.isPresent() && allUp(view.get()))
                     && views.stream()

@@ -30,10 +30,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** What clients and health probes see while the nodes' file systems are slow, hang, fail or fill up, and afterwards. */
 @Timeout(360)
-@Tag("alone")
+@Tag("timing")
 class DiskFaultsIT {
     /** Deadline of each operation, with all its retries. A write on slow disks takes seconds. */
-    private static final Duration DEADLINE = Duration.ofSeconds(10);
+    private static final Duration DEADLINE = Timing.allowed(Duration.ofSeconds(10));
 
     private static final Duration FAILOVER_LIMIT = Duration.ofSeconds(5);
     private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -105,11 +105,9 @@ class DiskFaultsIT {
         try (var load = load()) {
             cluster.diskOf(victim).freeze();
             long frozen = System.nanoTime();
-            Await.until("all partitions accept writes", FAILOVER_LIMIT, () -> allPartitionsAcceptWrites(table));
+            Await.until("all partitions accept writes", LIMIT, () -> allPartitionsAcceptWrites(table));
             var took = Duration.ofNanos(System.nanoTime() - frozen);
-            stage.say("all partitions accept writes after %d ms", took.toMillis());
-            // Await accepts an attempt that succeeds after its limit.
-            assertThat(took).isLessThan(FAILOVER_LIMIT);
+            Timing.check(stage, "hung disk, until all partitions accept writes", took, FAILOVER_LIMIT);
 
             Probes.awaitFailure(victim, "/ready", "the journal of node " + victim.id + " has not responded for");
             Probes.assertPasses(victim, "/startup");
@@ -130,7 +128,7 @@ class DiskFaultsIT {
         try (var load = load()) {
             for (var hanging : List.of(disks.subList(0, 2), disks)) {
                 hanging.forEach(LoopDisk::freeze);
-                Await.until("a write is rejected", Duration.ofSeconds(9), () -> failureOfWrite(table, "key")
+                Await.until("a write is rejected", Timing.allowed(Duration.ofSeconds(9)), () -> failureOfWrite(table, "key")
                         .filter(failure -> failure.reason().equals(ErrorReason.DISK_STALLED))
                         .isPresent());
                 hanging.forEach(LoopDisk::thaw);

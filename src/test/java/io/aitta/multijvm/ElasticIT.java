@@ -24,6 +24,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Nodes and replicas are added, moved, removed and lost while clients use the cluster. No request fails; some are slower. */
 @Timeout(600)
 @Tag("alone")
+@Tag("timing")
 class ElasticIT {
     /** Number of primaries to transfer. More: {@code mvn verify -Pslow -Dit.test=ElasticIT -Daitta.elastic.transfers=100}. */
     private static final int TRANSFERS = Integer.getInteger("aitta.elastic.transfers", 16);
@@ -31,7 +32,7 @@ class ElasticIT {
     private static final double RATE = Integer.getInteger("aitta.elastic.rate", 100);
 
     /** Longer than a failover after a kill takes. */
-    private static final Duration DEADLINE = Duration.ofSeconds(15);
+    private static final Duration DEADLINE = Timing.allowed(Duration.ofSeconds(15));
 
     private static final String TABLE = "default";
 

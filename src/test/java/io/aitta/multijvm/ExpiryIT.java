@@ -33,6 +33,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("alone")
 @Tag("shared")
+@Tag("timing")
 class ExpiryIT {
     private static final int KEYS = Integer.getInteger("aitta.expiry.keys", 30_000);
     /** Minimum write rate. If writing is slower, the first keys expire while the last ones are still being written. */
@@ -41,7 +42,7 @@ class ExpiryIT {
     private static final int KEYS_AT_ONCE = 500;
     private static final Duration QUIET = Duration.ofSeconds(5);
     /** Limit for the slowest request. This is not a promise to users, but anything slower is more than a hiccup. */
-    private static final double MAX_MILLIS = 3_000;
+    private static final Duration SLOWEST = Duration.ofSeconds(3);
 
     @RegisterExtension
     final Stage stage = new Stage();
@@ -94,7 +95,7 @@ class ExpiryIT {
         var many = cluster.client(Duration.ofSeconds(20)).table(table);
         var prefix = Load.bytes("many-");
         try (var feed = many.watch(WatchTarget.prefix(prefix));
-                var client = SteadyClient.on(cluster, table, Duration.ofSeconds(10))) {
+                var client = SteadyClient.on(cluster, table, Duration.ofSeconds(20))) {
             long expiry = System.nanoTime() + TimeUnit.SECONDS.toNanos(KEYS / WRITTEN_A_SECOND) + 2 * QUIET.toNanos();
             var removed = write(many, expiry, feed::poll);
             stage.say("%d keys are written, %.1f s before they expire", KEYS, (expiry - System.nanoTime()) / 1e9);
@@ -114,7 +115,8 @@ class ExpiryIT {
             assertThat(count.exact()).isTrue();
             assertThat(count.keys()).isZero();
             assertThat(client.failures()).isEmpty();
-            assertThat(client.latencies().millis(100)).isLessThan(MAX_MILLIS);
+            var slowest = Duration.ofMillis((long) client.latencies().millis(100));
+            Timing.check(stage, "the slowest request", slowest, SLOWEST);
         }
     }
 

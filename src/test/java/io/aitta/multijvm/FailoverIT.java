@@ -21,10 +21,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Measures how long partitions accept no writes when a node dies or is half broken, with default settings. */
 @Timeout(360)
-@Tag("alone")
 @Tag("shared")
+@Tag("timing")
 class FailoverIT {
-    /** The limit that README.md and docs/CONSISTENCY.md state. Their table of measured gaps is this test's output. */
+    /** The limit that README.md and docs/CONSISTENCY.md state. The gaps in their table are this test's output. */
     private static final Duration LIMIT = Duration.ofSeconds(5);
 
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(60);
@@ -64,7 +64,7 @@ class FailoverIT {
         assertThat(cluster.restarts()).isEqualTo(restarts);
     }
 
-    /** The first cut is so long that TCP would retransmit only 11 s after it. */
+    /** The first cut is so long that TCP would retransmit only 23 s after it, which no run allows. */
     @Test
     void writesResumeSoonWhenANetworkPartitionMovesToAnotherNode() {
         var first = cluster.orchestrator();
@@ -73,7 +73,7 @@ class FailoverIT {
         try (var firewall = new Firewall(cluster);
                 var gaps = new WriteGaps(cluster, tableName, cluster.allBut(first))) {
             firewall.isolate(first);
-            Await.pass(Duration.ofSeconds(15));
+            Await.pass(Duration.ofSeconds(28));
             assertShort(gaps, "black hole");
             // Only through the node that comes back, which must be able to forward requests again.
             gaps.via(List.of(first));
@@ -145,8 +145,9 @@ class FailoverIT {
                 .start();
         try {
             long begun = System.nanoTime();
-            Await.until(victim + " has no primaries", Duration.ofSeconds(15), () -> cluster.primariesOn(victim) == 0);
-            stage.say("slow disk: the primaries are gone after %d ms", (System.nanoTime() - begun) / 1_000_000);
+            Await.until(victim + " has no primaries", LONG_TIMEOUT, () -> cluster.primariesOn(victim) == 0);
+            var took = Duration.ofNanos(System.nanoTime() - begun);
+            Timing.check(stage, "slow disk, until the primaries are gone", took, Duration.ofSeconds(15));
             Probes.awaitFailure(victim, "/ready", "the disk of node " + victim.id + " is slow");
         } finally {
             delay.destroy();
@@ -176,8 +177,6 @@ class FailoverIT {
     }
 
     private void assertShort(WriteGaps gaps, String fault) {
-        var longest = gaps.longest();
-        stage.say("%s: the longest write gap is %d ms", fault, longest.toMillis());
-        assertThat(longest).as(fault).isLessThanOrEqualTo(LIMIT);
+        Timing.check(stage, fault + ", the longest write gap", gaps.longest(), LIMIT);
     }
 }

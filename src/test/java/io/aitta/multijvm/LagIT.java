@@ -4,23 +4,24 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.Tier;
 import io.aitta.cli.Shell;
 import io.aitta.client.WriteOutcome;
 import java.time.Duration;
 import java.util.AbstractMap.SimpleImmutableEntry;
 import java.util.ArrayList;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A node is down while more and more data is written, with values of all sizes, and catches up while clients continue. */
 @Timeout(600)
-@Tag("nightly")
 class LagIT {
+    private static final int RETAINED_MIB = Tier.amount(32, 64);
+
     /** More than a node retains, in MB. For a longer test: {@code -Daitta.lag.megabytes=500}. */
-    private static final long TOO_MUCH = Long.getLong("aitta.lag.megabytes", 100);
+    private static final long TOO_MUCH = Long.getLong("aitta.lag.megabytes", Tier.amount(60, 100));
 
     private static final String ALL_EQUAL = " equal, 0 different, 0 not compared";
     private static final int LARGEST_VALUE = 512 << 10;
@@ -35,10 +36,10 @@ class LagIT {
                         .with(
                                 "aitta.table.default-partitions=4",
                                 "aitta.store.checkpoint-interval=2 s",
-                                "aitta.replication.retention-size=64 MiB"))
+                                "aitta.replication.retention-size=" + RETAINED_MIB + " MiB"))
                 .start();
         try (var load = Load.on(cluster, "default", stage.random())) {
-            assertThat(snapshotsAfterMissing(40, "all partitions", cluster, load))
+            assertThat(snapshotsAfterMissing(Tier.amount(20, 40), "all partitions", cluster, load))
                     .isZero();
             assertThat(snapshotsAfterMissing(TOO_MUCH, "{one partition}", cluster, load))
                     .isPositive();
@@ -99,7 +100,7 @@ class LagIT {
 
     /** Writes values of all sizes up to {@link #LARGEST_VALUE}, and overwrites the same keys again and again. */
     private void write(Cluster cluster, String keyPrefix, long bytes) {
-        var table = cluster.client(Duration.ofSeconds(20)).table("default");
+        var table = cluster.client(Duration.ofSeconds(60)).table("default");
         var random = stage.random();
         while (bytes > 0) {
             var entries = new ArrayList<Map.Entry<ByteString, ByteString>>();

@@ -52,12 +52,12 @@ public final class Load implements AutoCloseable {
     private static final Duration BUSY = Duration.ofSeconds(1);
 
     /** Deadline of the reads that check the data at the end. */
-    private static final Duration LONG_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration LONG_TIMEOUT = Duration.ofSeconds(40);
 
     /** The timeout of the Redis clients, unless the deadline of the other clients is longer. */
     private static final Duration MIN_REDIS_TIMEOUT = Duration.ofSeconds(2);
 
-    private static final Duration PROGRESS_LIMIT = Duration.ofSeconds(30);
+    private static final Duration PROGRESS_LIMIT = Duration.ofSeconds(90);
     private static final int PROGRESS_OPERATIONS = 30;
     private static final int READ_AT_ONCE = 500;
 

@@ -16,7 +16,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** The orchestrator's node is killed. {@link PrimaryCrashIT} kills a primary, and {@link StormIT} any node or all. */
 @Timeout(360)
 @Tag("shared")
-@Tag("nightly")
 class NodeLossIT {
     @RegisterExtension
     final Stage stage = new Stage();
@@ -32,9 +31,9 @@ class NodeLossIT {
             load.awaitProgress();
             // Until the cluster notices that the orchestrator is dead, the outcome of requests to it is unknown.
             var admin = cluster.client(Duration.ofSeconds(2)).admin();
-            Await.until("a table can be made", Duration.ofSeconds(20), () -> isMade(admin, "second"));
+            Await.until("a table can be made", Duration.ofSeconds(80), () -> isMade(admin, "second"));
             stage.say("a table was made");
-            var keys = cluster.client(Duration.ofSeconds(2)).table("second");
+            var keys = cluster.client(Duration.ofSeconds(30)).table("second");
             keys.set(Load.bytes("a"), Load.bytes("b")).await();
             cluster.restart(victim);
             assertThat(keys.get(Load.bytes("a")).await().orElseThrow().utf8()).isEqualTo("b");

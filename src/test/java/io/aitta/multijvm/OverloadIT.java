@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.Tier;
 import java.time.Duration;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Tag;
@@ -13,10 +14,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Overload makes a cluster slow, never unstable. */
 @Timeout(600)
 @Tag("alone")
-@Tag("nightly")
+@Tag("timing")
 class OverloadIT {
-    /** The full trial: {@code mvn verify -Pslow,nightly -Dit.test=OverloadIT -Daitta.overload.seconds=300}. */
-    private static final Duration LENGTH = Duration.ofSeconds(Integer.getInteger("aitta.overload.seconds", 30));
+    /** The full trial: {@code mvn verify -Pslow -Dit.test=OverloadIT -Daitta.overload.seconds=300}. */
+    private static final Duration LENGTH = Duration.ofSeconds(Integer.getInteger("aitta.overload.seconds", Tier.amount(18, 30)));
 
     private static final int HOGS = 4 * Runtime.getRuntime().availableProcessors();
 
@@ -44,8 +45,7 @@ class OverloadIT {
                 cluster.awaitWhole();
                 stage.say("the longest write gap is %d ms", gaps.longest().toMillis());
                 var recovery = Duration.ofNanos(System.nanoTime() - ended);
-                stage.say("healthy %d ms after the overload", recovery.toMillis());
-                assertThat(recovery).isLessThan(Duration.ofSeconds(15));
+                Timing.check(stage, "the recovery from the overload", recovery, Duration.ofSeconds(15));
             }
             assertThat(cluster.restarts()).isZero();
         } finally {

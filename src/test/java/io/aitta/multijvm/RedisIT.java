@@ -143,7 +143,7 @@ class RedisIT {
     }
 
     @Test
-    @Tag("packaging")
+    @Tag("shared")
     void repliesToIoredisStillHoldAfterANodeIsKilled() throws IOException, InterruptedException {
         var program = installIoredis();
         var cluster = stage.shared(Cluster.Plan.of(3));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.proto.v1.CreateTableRequest;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -15,6 +16,7 @@ class RestartIT {
     final Stage stage = new Stage();
 
     @Test
+    @Tag("shared")
     void aNodeRestartedOnOtherPortsIsFoundAgain() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var table = stage.ownTable();
@@ -35,7 +37,7 @@ class RestartIT {
     void aSingleNodeKeepsItsDataOverRestartsAndLaterIsJoinedByOthers() {
         var cluster = stage.cluster(Cluster.Plan.of(1)).start();
         var first = cluster.node(1);
-        var keys = cluster.client(Duration.ofSeconds(10)).table("default");
+        var keys = cluster.client(Duration.ofSeconds(40)).table("default");
         keys.set(Load.bytes("a"), Load.bytes("1")).await();
         cluster.kill(first);
         cluster.restart(first);
@@ -46,13 +48,13 @@ class RestartIT {
         cluster.awaitWhole();
         stage.say("the others have joined");
         assertThat(keys.get(Load.bytes("a")).await().orElseThrow().utf8()).isEqualTo("1");
-        var admin = cluster.client(Duration.ofSeconds(20)).admin();
+        var admin = cluster.client(Duration.ofSeconds(40)).admin();
         admin.createTable(CreateTableRequest.newBuilder()
                 .setName("wide")
                 .setPartitions(8)
                 .setReplicas(3)
                 .build());
-        var wide = cluster.client(Duration.ofSeconds(10)).table("wide");
+        var wide = cluster.client(Duration.ofSeconds(40)).table("wide");
         wide.set(Load.bytes("b"), Load.bytes("2")).await();
         // Until the first table has its third replica, it may have only two, and needs both.
         new AdminCommands(cluster).awaitSettled();

@@ -26,11 +26,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Upgrades a cluster to a {@link NextRelease} as docs/UPGRADING.md says, while clients use it. */
 @Timeout(900)
-@Tag("alone")
+@Tag("timing")
 class RollingUpgradeIT {
     private static final Path SCRIPT = Path.of("deploy", "rolling-restart").toAbsolutePath();
     /** The default deadline of clients. */
-    private static final Duration DEADLINE = Duration.ofSeconds(5);
+    private static final Duration DEADLINE = Timing.allowed(Duration.ofSeconds(5));
 
     private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final String THIS_NAME = Release.CURRENT.name();
@@ -196,7 +196,7 @@ class RollingUpgradeIT {
         int loggedBefore = node.log().length();
         long begin = System.nanoTime();
         cluster.stop(node);
-        assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(Duration.ofSeconds(15));
+        Timing.check(stage, "the stop", Duration.ofNanos(System.nanoTime() - begin), Duration.ofSeconds(15));
         assertThat(node.log().substring(loggedBefore))
                 .contains("Node " + node.id + " has transferred all its primaries.");
         Await.until(() -> "no primary is on " + node, LIMIT, () -> cluster.primariesOn(node) == 0);

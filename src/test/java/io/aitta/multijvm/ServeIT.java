@@ -38,6 +38,7 @@ class ServeIT {
     // ---- it does not start ---------------------------------------------------------------------------------------
 
     @Test
+    @Tag("shared")
     void aDirectoryInUseIsRejectedWithTheProcessThatHoldsIt() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var node = cluster.node(1);
@@ -219,10 +220,11 @@ class ServeIT {
     // ---- it may not belong to the cluster ------------------------------------------------------------------------
 
     @Test
+    @Tag("shared")
     void aSecondProcessWithARunningNodesIdIsRejectedAndTheFirstKeepsServing() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var node = cluster.node(1);
-        try (var client = SteadyClient.on(cluster, stage.ownTable(), Duration.ofSeconds(5))) {
+        try (var client = SteadyClient.on(cluster, stage.ownTable(), CLIENT_LIMIT)) {
             var second = serve(
                     "--node-id",
                     node.id,

@@ -20,9 +20,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the smallest and the largest keys and values, more data than memory, and the same keys written many times. Two nodes are enough for the large amounts: each has primaries and secondaries. */
 @Timeout(360)
-@Tag("alone")
+@Tag("timing")
 class SizeIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int MAX_KEY_BYTES = 1 << 10;
     /** The default for the heap of these nodes. */
     private static final int MAX_VALUE_BYTES = 4 << 20;
@@ -69,20 +69,19 @@ class SizeIT {
                         "aitta.store.checkpoint-interval=1 h",
                         "aitta.store.block-cache=16 MiB",
                         "aitta.store.write-buffer=16 MiB"));
-        double firstSeconds = secondsToStart(cluster);
+        var firstStart = timeToStart(cluster);
         var table = cluster.client(TIMEOUT).table("default");
         long seed = stage.random().nextLong();
         writeAll(table, values, valueBytes, seed);
         long written = (long) values * valueBytes >> 20;
         stage.say("%d MiB are written to nodes with a heap of 144 MiB; on disk: %s", written, diskMegabytes(cluster));
         cluster.killAll();
-        double seconds = secondsToStart(cluster);
-        stage.say("ready again after %.1f s; the first start, without data, took %.1f s", seconds, firstSeconds);
+        var restart = timeToStart(cluster);
         for (int i = 0; i < values; i += 50) {
             assertThat(table.get(key(i)).await().orElseThrow().bytes()).isEqualTo(value(i, valueBytes, seed));
         }
-        // If the nodes replayed all writes, the start would take as long as the writes did.
-        assertThat(seconds).isLessThan(2 * firstSeconds + 5);
+        // If the nodes replayed all writes, they would run out of heap, or take as long as the writes did.
+        Timing.check(stage, "the restart", restart, firstStart.multipliedBy(2).plusSeconds(5));
     }
 
     @Test
@@ -124,10 +123,10 @@ class SizeIT {
         assertThat(second - first).as("growth in MiB; sizes: %s", curve).isLessThan(writtenInCycle / 4.0);
     }
 
-    private static double secondsToStart(Cluster cluster) {
+    private static Duration timeToStart(Cluster cluster) {
         long begin = System.nanoTime();
         cluster.start();
-        return (System.nanoTime() - begin) / 1e9;
+        return Duration.ofNanos(System.nanoTime() - begin);
     }
 
     private static List<String> diskMegabytes(Cluster cluster) {

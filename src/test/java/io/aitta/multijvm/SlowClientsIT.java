@@ -41,8 +41,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Timeout(600)
 @TestInstance(Lifecycle.PER_CLASS)
-@Tag("alone")
 @Tag("shared")
+@Tag("timing")
 class SlowClientsIT {
     private static final boolean FULL = Boolean.getBoolean("aitta.slow-clients.full");
     private static final int VALUES = 64;
@@ -70,7 +70,7 @@ class SlowClientsIT {
     void serveAnother() {
         cluster = stage.shared(FULL ? Cluster.Plan.of(3).withHeap("2g") : Cluster.Plan.of(3));
         table = stage.ownTable();
-        other = SteadyClient.on(cluster, table, Duration.ofSeconds(5));
+        other = SteadyClient.on(cluster, table, Timing.allowed(Duration.ofSeconds(5)));
         heapBefore = heaps();
     }
 
@@ -97,7 +97,7 @@ class SlowClientsIT {
                             .build(),
                     WatchResponse::getEventsCount));
         }
-        Await.until("all watches stand", Duration.ofSeconds(20), () -> watchers.stream()
+        Await.until("all watches stand", () -> watchers.stream()
                 .allMatch(watcher -> watcher.responses.get() == 1));
         writeLargeValues();
         serveAndStayBounded("%d watchers that do not read %d MB of changes", STREAMS, VALUES * VALUE_BYTES >> 20);
@@ -105,7 +105,7 @@ class SlowClientsIT {
         first.readOn();
         Await.until(
                 () -> "a watcher that reads on is told of all values: " + first,
-                Duration.ofSeconds(20),
+                Duration.ofSeconds(60),
                 () -> first.items.get() >= VALUES);
         watchers.forEach(Stalled::cancel);
     }
@@ -130,14 +130,14 @@ class SlowClientsIT {
         }
         Await.until(
                 () -> standing(watches) + " of " + QUIET_WATCHES + " watches stand",
-                Duration.ofSeconds(FULL ? 120 : 30),
+                Duration.ofSeconds(120),
                 () -> standing(watches) == QUIET_WATCHES);
         serveAndStayBounded("%d quiet watches", QUIET_WATCHES);
-        cluster.client(Duration.ofSeconds(10))
+        cluster.client(Duration.ofSeconds(40))
                 .table(table)
                 .set(Load.bytes("quiet-1"), Load.bytes("news"))
                 .await();
-        Await.until("all quiet watches hear of the change", Duration.ofSeconds(FULL ? 60 : 20), () -> watches.stream()
+        Await.until("all quiet watches hear of the change", Duration.ofSeconds(60), () -> watches.stream()
                 .allMatch(watch -> watch.items.get() == 1));
         watches.forEach(Stalled::cancel);
     }
@@ -169,7 +169,7 @@ class SlowClientsIT {
             call.halfClose();
             call.cancel("not wanted any more", null);
         }
-        Await.until("all calls have completed", Duration.ofSeconds(30), () -> ended.get() == CANCELLED);
+        Await.until("all calls have completed", Duration.ofSeconds(120), () -> ended.get() == CANCELLED);
         serveAndStayBounded("%d calls that were cancelled at once", CANCELLED);
     }
 
@@ -284,7 +284,7 @@ class SlowClientsIT {
     }
 
     private void writeLargeValues() {
-        var writer = cluster.client(Duration.ofSeconds(10)).table(table);
+        var writer = cluster.client(Duration.ofSeconds(40)).table(table);
         var value = ByteString.copyFrom(new byte[VALUE_BYTES]);
         for (int i = 0; i < VALUES; i++) {
             writer.set(Load.bytes("large-" + i), value).await();

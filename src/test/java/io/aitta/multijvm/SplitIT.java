@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.Tier;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** A table grows from 1 to 64 partitions while {@link Load} uses and watches it. */
 @Timeout(600)
 @Tag("shared")
+@Tag("timing")
 class SplitIT {
     private static final String TABLE = "growing";
     private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -42,7 +44,7 @@ class SplitIT {
 
     @Test
     void noRequestFailsWhileATableSplits() {
-        try (var load = Load.on(cluster, TABLE, stage.random(), Duration.ofSeconds(10))) {
+        try (var load = Load.on(cluster, TABLE, stage.random(), Timing.allowed(Duration.ofSeconds(10)))) {
             load.takeSlowest();
             load.awaitProgress();
             stage.say(
@@ -61,11 +63,10 @@ class SplitIT {
     }
 
     @Test
-    @Tag("nightly")
     void noWriteIsLostOrAppliedTwiceWhileNodesAreKilled() {
         try (var load = Load.on(cluster, TABLE, stage.random())) {
-            killWhileSplitting(cluster.withMostPrimaries(), 8, load);
-            killWhileSplitting(cluster.orchestrator(), 64, load);
+            killWhileSplitting(cluster.withMostPrimaries(), Tier.amount(4, 8), load);
+            killWhileSplitting(cluster.orchestrator(), Tier.amount(16, 64), load);
             verify(load);
         }
     }

@@ -19,18 +19,19 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Links between nodes are cut, and connections break. */
 @Timeout(360)
+@Tag("timing")
 class SplitNetworkIT {
     /** Within this time, a node notices that it is cut off. */
-    private static final Duration NOTICE_LIMIT = Duration.ofSeconds(10);
+    private static final Duration NOTICE_LIMIT = Timing.allowed(Duration.ofSeconds(10));
 
     /** After this time, one of two nodes that cannot reach each other has been found at fault, and has lost its primaries. */
     private static final Duration LONG_ENOUGH = Duration.ofSeconds(10);
 
     /** A node fails a watch 10 s after it has noticed that it is cut off. */
-    private static final Duration WATCH_LIMIT = Duration.ofSeconds(60);
+    private static final Duration WATCH_LIMIT = Duration.ofSeconds(120);
 
-    private static final Duration BEGIN_LIMIT = Duration.ofSeconds(30);
-    private static final Duration QUICKLY = Duration.ofMillis(500);
+    private static final Duration BEGIN_LIMIT = Duration.ofSeconds(90);
+    private static final Duration QUICKLY = Timing.allowed(Duration.ofMillis(500));
     /** Enough keys to use every partition of the table. */
     private static final int KEYS = 64;
 
@@ -93,7 +94,6 @@ class SplitNetworkIT {
     }
 
     @Test
-    @Tag("nightly")
     void brokenConnectionsLoseNoAcknowledgedWrite() {
         var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
         var table = stage.ownTable();

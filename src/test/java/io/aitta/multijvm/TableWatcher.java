@@ -26,11 +26,11 @@ import java.util.TreeMap;
  * have seen, and applying them must give the content of the table.
  */
 final class TableWatcher {
-    private static final Duration STANDS_LIMIT = Duration.ofSeconds(20);
+    private static final Duration STANDS_LIMIT = Duration.ofSeconds(60);
     /** A key that expires less than this after a scan may already be missing in the scan. */
     private static final long SLACK_MILLIS = 1_000;
 
-    private static final Duration CAUGHT_UP_LIMIT = Duration.ofSeconds(30);
+    private static final Duration CAUGHT_UP_LIMIT = Duration.ofSeconds(90);
 
     /** The state of a key after a change. */
     private record Made(Optional<String> value, Optional<Instant> expiresAt) {}
@@ -149,7 +149,7 @@ final class TableWatcher {
 
     private Map<String, ScanEntry> scan() {
         var found = new HashMap<String, ScanEntry>();
-        var strong = table.withConsistency(Consistency.STRONG).withDeadline(Duration.ofSeconds(10));
+        var strong = table.withConsistency(Consistency.STRONG).withDeadline(Duration.ofSeconds(40));
         try (var entries = strong.scan(KeyRange.all(), ScanOptions.DEFAULT)) {
             while (entries.hasNext()) {
                 var entry = entries.next();

@@ -3,7 +3,6 @@ package io.aitta.orchestrator;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
 import io.aitta.config.CborMessage;
@@ -327,8 +326,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
      * failover and still run in the former cluster.
      */
     private boolean mayHaveSurvivors() {
-        var topology = view.current();
-        return !topology.formerClusterIds().isEmpty() && Feature.REGIONS.isEnabledAt(topology.knownClusterVersion());
+        return !view.current().formerClusterIds().isEmpty();
     }
 
     /** The addresses of this cluster's nodes at which a survivor may run that has missed the failover. */

@@ -13,8 +13,7 @@ import java.util.function.Supplier;
 /**
  * Tracks whether a cluster that this node does not know is trying to reach a node at this address. If so, this node has
  * most likely lost its disk. Such an attempt is a <em>call</em>: either an {@link Invitation}, or an attempt to connect
- * to the replication port. The latter is the only sign of a cluster without {@code Feature.INVITATIONS}, and does not
- * say where to join.
+ * to the replication port. The latter does not say where to join.
  *
  * <table>
  *   <caption>What a call causes</caption>

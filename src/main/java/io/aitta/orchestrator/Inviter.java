@@ -1,6 +1,5 @@
 package io.aitta.orchestrator;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.config.CborMessage;
 import io.aitta.topology.NodeInfo;
@@ -92,11 +91,7 @@ public final class Inviter extends AbstractBehavior<Inviter.Message> {
      * connection, and then wait a second before it tries again.
      */
     private Behavior<Message> onTick() {
-        var topology = parts.topology().get();
-        if (!Feature.INVITATIONS.isEnabledAt(topology.knownClusterVersion())) {
-            return this;
-        }
-        for (NodeInfo node : absent(topology)) {
+        for (NodeInfo node : absent(parts.topology().get())) {
             if (!parts.forgotten().contains(addressOf(node)) && probing.add(node.id())) {
                 getContext()
                         .pipeToSelf(

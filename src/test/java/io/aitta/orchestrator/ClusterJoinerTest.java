@@ -181,7 +181,7 @@ class ClusterJoinerTest {
 
     private static ClusterJoiner.Greeting greeting(String node, String cluster, boolean hasData, List<String> former) {
         var announcement = new Announcement(new NodeId(node), "127.0.0.1:2", cluster, "", 2, "", 1, 0);
-        return new ClusterJoiner.Greeting(announcement, false, 7404, 1, 1, hasData, former);
+        return new ClusterJoiner.Greeting(announcement, false, 7404, NEWEST, NEWEST, hasData, former);
     }
 
     private InetAddress resolve(String host) throws UnknownHostException {

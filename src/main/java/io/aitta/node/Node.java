@@ -34,7 +34,6 @@ import io.aitta.orchestrator.ClusterFile;
 import io.aitta.orchestrator.ClusterJoiner;
 import io.aitta.orchestrator.Downing;
 import io.aitta.orchestrator.FailoverAgent;
-import io.aitta.orchestrator.IncomingCalls;
 import io.aitta.orchestrator.Inviter;
 import io.aitta.orchestrator.Orchestrator;
 import io.aitta.orchestrator.OrchestratorClient;
@@ -78,6 +77,7 @@ import io.aitta.storage.journal.Journal;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.Regions;
 import io.aitta.topology.Topology;
+import io.aitta.topology.membership.IncomingCalls;
 import io.aitta.topology.membership.KnownCluster;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -309,7 +309,9 @@ final class Node implements AutoCloseable {
             ClusterFile file, PeerConnections peers, RememberedAddresses addresses, PortProbe probe) {
         incomingCalls = new IncomingCalls(
                 self,
-                IncomingCalls.Identity.of(settings.node()),
+                IncomingCalls.Identity.of(
+                        settings.node().clusterPort() != 0,
+                        !settings.node().id().isEmpty()),
                 file.knownCluster().map(KnownCluster::clusterId).orElse(""),
                 view::current,
                 () -> monitor.members().size(),

@@ -3,28 +3,24 @@ package io.aitta.orchestrator;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
-import io.aitta.common.Release;
 import io.aitta.config.CborMessage;
 import io.aitta.health.ClusterMembers;
-import io.aitta.proto.record.v1.RemovedNodeRecord;
-import io.aitta.topology.Epoch;
-import io.aitta.topology.NodeInfo;
-import io.aitta.topology.Regions;
-import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
-import io.aitta.topology.membership.DowningRule;
+import io.aitta.topology.membership.IncomingCalls;
+import io.aitta.topology.membership.Joiner;
+import io.aitta.topology.membership.JoinerAction;
+import io.aitta.topology.membership.JoinerGreeting;
 import io.aitta.topology.membership.KnownCluster;
-import io.aitta.topology.membership.SeedElection;
+import io.aitta.topology.membership.Members;
 import io.aitta.topology.membership.SeedElection.Announcement;
-import io.aitta.topology.membership.SeedElection.Step;
+import io.aitta.topology.membership.Situation;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
@@ -46,48 +42,19 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 
 /**
- * Brings a node into its cluster when it starts, by the rules of {@link SeedElection}, and then responds to other nodes
- * that look for the cluster. While the cluster lacks most of the known nodes, it continues to look for them, because
- * they may have formed it elsewhere. On every node it must run under the user guardian with the name {@link #NAME}.
- *
- * <p>A node without data does not bootstrap a cluster while an existing cluster is trying to reach it, and joins that
- * cluster instead ({@link IncomingCalls}).
- *
- * <p>A node that is to force a new cluster first looks for its old one in the same way, and joins nothing. The members
- * of a forced cluster tell nodes of the former one that it was replaced. A node that a failover has included in the new
- * cluster, but that has missed the failover's message, is sent the new topology before that news, and moves to the new
- * cluster.
- *
- * <p>A node of the cluster's voter zones does not begin the cluster while another region may have replaced it
- * ({@link Regions#silentRegions}).
+ * Runs a node's {@link Joiner}, which decides how the node gets into its cluster. This actor gives the joiner its
+ * events and the node's {@link Situation}, and carries out its actions. On every node the actor must run under the user
+ * guardian with the name {@link #NAME}.
  */
 public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message> {
     public static final String NAME = "joiner";
 
-    private static final Duration TICK = Duration.ofMillis(100);
-    /**
-     * The tick once this node is a member. It is longer, because the remaining checks are due only every few seconds.
-     */
-    private static final Duration TICK_AS_MEMBER = Duration.ofMillis(500);
-
-    private static final long ASK_AGAIN_NANOS = Duration.ofMillis(500).toNanos();
-    private static final long ASK_AS_MEMBER_NANOS = Duration.ofSeconds(2).toNanos();
-    private static final long PROBE_AGAIN_NANOS = Duration.ofSeconds(2).toNanos();
-    private static final long PROBE_FORMER_NANOS = Duration.ofSeconds(5).toNanos();
-    private static final long JOIN_LIMIT_NANOS = Duration.ofSeconds(5).toNanos();
     private static final Set<MemberStatus> PRESENT =
             Set.of(MemberStatus.joining(), MemberStatus.weaklyUp(), MemberStatus.up());
 
     public sealed interface Message {}
 
-    /**
-     * A message between the joiners of two nodes. The response to a request is a greeting with {@code request} unset.
-     *
-     * @param clusterVersion the cluster version that the sender knows; 0 if it knows none
-     * @param maxVersion the highest cluster version that the sender's release supports
-     * @param hasData see {@link Listener#hasData}
-     * @param formerClusters see {@link Topology#formerClusterIds}
-     */
+    /** A {@link JoinerGreeting} between nodes. The names of this record and its components are on the wire. */
     record Greeting(
             Announcement announcement,
             boolean request,
@@ -96,7 +63,23 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             int maxVersion,
             boolean hasData,
             List<String> formerClusters)
-            implements Message, CborMessage {}
+            implements Message, CborMessage {
+        static Greeting of(JoinerGreeting greeting) {
+            return new Greeting(
+                    greeting.announcement(),
+                    greeting.request(),
+                    greeting.replicationPort(),
+                    greeting.clusterVersion(),
+                    greeting.maxVersion(),
+                    greeting.hasData(),
+                    greeting.formerClusters());
+        }
+
+        JoinerGreeting content() {
+            return new JoinerGreeting(
+                    announcement, request, replicationPort, clusterVersion, maxVersion, hasData, formerClusters);
+        }
+    }
 
     /** @param topology the encoded topology of a cluster that has replaced the receiver's, and lists its node id */
     record Successor(ByteString topology) implements Message, CborMessage {}
@@ -160,34 +143,15 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         boolean adopt(Topology successor);
     }
 
-    private final NodeId node;
     private final Cluster cluster;
     private final Address self;
-
-    /** The id of the cluster in the data directory; empty if there is none. */
-    private final String remembered;
-
-    private final SeedElection election;
     private final TimerScheduler<Message> timers;
     private final Search search;
-    /** The addresses whose probes are in progress. */
-    private final Set<String> probing = new HashSet<>();
-
     private final TopologyView view;
     private final BooleanSupplier isRemoved;
     private final Listener listener;
     private final long begunNanos = System.nanoTime();
-    private String lastVote = "";
-    private long lastProbed = -PROBE_AGAIN_NANOS;
-    private long lastProbedFormer = -PROBE_FORMER_NANOS;
-    private long lastAsked;
-    private long lastJoined;
-    private boolean hasJoined;
-
-    /** Whether the joiner makes no more decisions, because the node has left the cluster, or must stop or restart. */
-    private boolean isOver;
-
-    private boolean hasConflict;
+    private final Joiner joiner;
 
     /**
      * @param known the cluster that the node remembers
@@ -202,7 +166,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             Listener listener) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             context.setLoggerName(ClusterJoiner.class);
-            timers.startTimerWithFixedDelay(Tick.INSTANCE, Duration.ZERO, TICK);
+            timers.startTimerWithFixedDelay(Tick.INSTANCE, Duration.ZERO, Duration.ofNanos(Joiner.TICK));
             return new ClusterJoiner(context, timers, node, search, known, view, isRemoved, listener);
         }));
     }
@@ -217,7 +181,6 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             BooleanSupplier isRemoved,
             Listener listener) {
         super(context);
-        this.node = node;
         this.timers = timers;
         this.search = search;
         this.view = view;
@@ -225,28 +188,16 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         this.listener = listener;
         cluster = Cluster.get(context.getSystem());
         self = cluster.selfMember().address();
-        remembered = known.map(KnownCluster::clusterId).orElse("");
-        var topology = view.current();
-        election = new SeedElection(
+        var settings = new Joiner.Settings(
                 node,
                 textOf(self),
-                remembered,
-                // Without a stored topology, only the members of _meta are known.
-                topology.epoch().equals(Epoch.ZERO)
-                        ? known.map(cluster -> Set.copyOf(cluster.metaMembers()))
-                                .orElse(Set.of())
-                        : idsOf(topology),
+                ClusterMembers.replicationPortOf(cluster.selfMember()),
                 search.seeds(),
                 search.lastSeen(),
                 search.waitForPeers().toNanos(),
-                now());
-    }
-
-    private static Set<NodeId> idsOf(Topology topology) {
-        return topology.nodes().stream()
-                .filter(NodeInfo::hasAddress)
-                .map(NodeInfo::id)
-                .collect(Collectors.toCollection(HashSet::new));
+                search.isToForce(),
+                search.waitsForOtherRegions());
+        joiner = new Joiner(settings, known, view.current(), now());
     }
 
     /** The address as HOST:PORT, like the seeds. */
@@ -267,364 +218,129 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         return System.nanoTime() - begunNanos + 1;
     }
 
+    // ---- events -------------------------------------------------------------------------------------------------
+
     @Override
     public Receive<Message> createReceive() {
         return newReceiveBuilder()
-                .onMessage(Greeting.class, this::onGreeting)
+                .onMessage(Greeting.class, greeting -> carryOut(joiner.greeted(greeting.content(), situation())))
                 .onMessage(Successor.class, this::onSuccessor)
                 .onMessage(Probed.class, this::onProbed)
-                .onMessage(Tick.class, tick -> onTick())
+                .onMessage(Tick.class, tick -> carryOut(joiner.tick(situation())))
                 .build();
     }
 
-    private Behavior<Message> onGreeting(Greeting greeting) {
-        Announcement announcement = greeting.announcement();
-        var problem = isOver || hasJoined || isMember() ? Optional.<String>empty() : versionProblem(greeting);
-        if (problem.isPresent()) {
-            isOver = true;
-            listener.rejected(problem.get());
-            return this;
-        }
-        boolean isOfFormerCluster = view.current().formerClusterIds().contains(announcement.cluster());
-        election.receive(isOfFormerCluster || search.isToForce() ? announcement.withoutCluster() : announcement, now());
-        if (isOfFormerCluster && view.current().node(announcement.node()).isPresent() && mayHaveSurvivors()) {
-            // The other node decides whether the new topology lists its data directory. If not, the greeting that
-            // follows tells it that its cluster was replaced, and it stops.
-            send(announcement.address(), new Successor(ByteString.copyFrom(TopologyCodec.encode(view.current()))));
-        }
-        if (greeting.request() || isOfFormerCluster) {
-            tell(announcement.address(), false, true);
-        }
-        if (!isOver && greeting.formerClusters().contains(clusterId())) {
-            return onReplaced(announcement);
-        }
-        if (!isOver && search.isToForce() && greeting.hasData()) {
-            isOver = true;
-            listener.rejected(Rejection.notTheOnlySurvivor(announcement.node(), announcement.address()));
-        }
-        if (!isOver && isMember()) {
-            joinIfBetter(announcement);
-            return this;
-        }
-        if (announcement.members() > 0 && !remembered.isEmpty() && remembered.equals(announcement.cluster())) {
-            String address = announcement.address();
-            listener.found(
-                    announcement.node(), address.substring(0, address.lastIndexOf(':')), greeting.replicationPort());
-        }
-        return onTick();
-    }
-
     private Behavior<Message> onSuccessor(Successor successor) {
-        if (!isOver) {
-            isOver = listener.adopt(TopologyCodec.decode(successor.topology().toByteArray()));
-        }
-        return this;
-    }
-
-    /**
-     * Whether this cluster may have been made by a failover, so that a node of its topology may have missed the
-     * failover and still run in the former cluster.
-     */
-    private boolean mayHaveSurvivors() {
-        return !view.current().formerClusterIds().isEmpty();
-    }
-
-    /** The addresses of this cluster's nodes at which a survivor may run that has missed the failover. */
-    private Set<String> survivorAddresses() {
-        return !mayHaveSurvivors()
-                ? Set.of()
-                : view.current().nodes().stream()
-                        .map(listed -> listed.message().getClusterEndpoint())
-                        .filter(search.lastSeen()::contains)
-                        .collect(Collectors.toSet());
-    }
-
-    /**
-     * Why this node's release cannot run with the greeting's sender; empty if it can. Checked before joining, because
-     * as a member this node would serve requests, and could become the orchestrator.
-     */
-    private Optional<String> versionProblem(Greeting greeting) {
-        Announcement other = greeting.announcement();
-        if (!remembered.isEmpty() && !remembered.equals(other.cluster())) {
-            return Optional.empty();
-        }
-        if (other.cluster().isEmpty()) {
-            // A new cluster gets the highest version that all of its first nodes support.
-            int version = Math.min(greeting.maxVersion(), Release.CURRENT.maxVersion());
-            return Release.CURRENT.problemWith("a new cluster with node " + other.node(), version);
-        }
-        // Use the higher version, because the sender's topology may be older than this node's.
-        int version = Math.max(greeting.clusterVersion(), view.current().knownClusterVersion());
-        return greeting.clusterVersion() == 0 ? Optional.empty() : Release.CURRENT.problemWith("the cluster", version);
-    }
-
-    private Behavior<Message> onReplaced(Announcement successor) {
-        isOver = true;
-        if (listener.hasData()) {
-            listener.rejected(Rejection.replacedCluster(clusterId(), successor.cluster(), successor.node()));
-        } else {
-            listener.mustForgetCluster();
+        if (joiner.mayAdopt()
+                && listener.adopt(TopologyCodec.decode(successor.topology().toByteArray()))) {
+            joiner.adopted();
         }
         return this;
     }
 
     private Behavior<Message> onProbed(Probed probed) {
-        probing.remove(probed.address());
         if (probed.failure() != null) {
             log().warn("The port {} cannot be probed", probed.address(), probed.failure());
+            joiner.probeFailed(probed.address());
             return this;
         }
         var result = requireNonNull(probed.result());
-        if (!isOver && result.cannotReachUs() && search.seeds().contains(probed.address())) {
-            // The same check at startup missed this seed, because its name did not resolve yet.
-            isOver = true;
-            listener.unreachableFrom(probed.address());
-        } else {
-            election.probed(probed.address(), result.port());
-            if (result.port() == SeedElection.Port.OPEN && formerAddresses().contains(probed.address())) {
-                tell(probed.address(), survivorAddresses().contains(probed.address()));
-            }
-        }
+        return carryOut(joiner.probed(probed.address(), result.port(), result.cannotReachUs(), situation()));
+    }
+
+    private Situation situation() {
+        return new Situation(
+                now(),
+                view.current(),
+                members(),
+                search.calls().verdict(),
+                listener.hasData(),
+                isRemoved.getAsBoolean());
+    }
+
+    private Members members() {
+        // Read this node's status first: Pekko updates it after the list, which then has this node.
+        boolean hasSelf = PRESENT.contains(cluster.selfMember().status());
+        var state = cluster.state();
+        var members = new HashMap<String, Member>();
+        state.getMembers().forEach(member -> members.put(textOf(member.address()), member));
+        return new Members(
+                hasSelf,
+                members.keySet(),
+                state.getUnreachable().stream()
+                        .map(member -> textOf(member.address()))
+                        .collect(Collectors.toSet()),
+                members.values().stream()
+                        .filter(ClusterMembers::isNode)
+                        .map(ClusterMembers::nodeOf)
+                        .collect(Collectors.toSet()),
+                members.values().stream()
+                        .min(Member.ageOrdering())
+                        .map(oldest -> textOf(oldest.address()))
+                        .orElse(""));
+    }
+
+    // ---- actions ------------------------------------------------------------------------------------------------
+
+    private Behavior<Message> carryOut(List<JoinerAction> actions) {
+        actions.forEach(this::carryOut);
         return this;
     }
 
-    private Behavior<Message> onTick() {
-        if (isOver) {
-            return this;
-        }
-        checkForSecondCluster();
-        if (isOver) {
-            return this;
-        }
-        if (isMember()) {
-            if (!hasJoined) {
-                timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK_AS_MEMBER);
-            }
-            hasJoined = true;
-            if (now() - lastAsked > ASK_AS_MEMBER_NANOS && !hasMajority()) {
-                askAll();
-            }
-            if (now() - lastProbedFormer >= PROBE_FORMER_NANOS) {
-                lastProbedFormer = now();
-                formerAddresses().forEach(this::probe);
-            }
-            return this;
-        }
-        if (hasJoined) {
-            // This node has left the cluster, so there is nothing more to do.
-            isOver = true;
-            return this;
-        }
-        if (lastJoined == 0 || now() - lastJoined > JOIN_LIMIT_NANOS) {
-            carryOut(election.decide(now()));
-        }
-        // Keep polling while joining: if the join fails, the earlier responses will be stale.
-        if (!election.vote().equals(lastVote) || now() - lastAsked > ASK_AGAIN_NANOS) {
-            askAll();
-        }
-        return this;
-    }
-
-    private void checkForSecondCluster() {
-        var conflict = search.calls().conflict();
-        if (!hasConflict) {
-            conflict.ifPresent(log()::error);
-        }
-        hasConflict = conflict.isPresent();
-        search.calls().reasonToStop().ifPresent(reason -> {
-            isOver = true;
-            listener.rejected(reason);
-        });
-    }
-
-    private void carryOut(Step step) {
-        var reasonNotToBegin = search.calls().reasonNotToBegin().or(this::silentRegions);
-        if (step instanceof Step.Wait wait) {
+    private void carryOut(JoinerAction action) {
+        if (action instanceof JoinerAction.Greet greet) {
+            send(greet.address(), Greeting.of(greet.greeting()));
+        } else if (action instanceof JoinerAction.OfferSuccessor offer) {
+            send(offer.address(), new Successor(ByteString.copyFrom(TopologyCodec.encode(offer.topology()))));
+        } else if (action instanceof JoinerAction.Probe probe) {
+            probe(probe.address());
+        } else if (action instanceof JoinerAction.ReportWait wait) {
             listener.waits(wait.why());
-        } else if (step instanceof Step.Begin && reasonNotToBegin.isPresent()) {
-            listener.waits(reasonNotToBegin.get());
-        } else if (step instanceof Step.Begin && search.isToForce()) {
-            isOver = true;
-            listener.mayForce();
-        } else if (step instanceof Step.Begin) {
+        } else if (action instanceof JoinerAction.ReportConflict conflict) {
+            log().error(conflict.message());
+        } else if (action instanceof JoinerAction.Introduce introduce) {
+            listener.found(introduce.member(), introduce.host(), introduce.replicationPort());
+        } else if (action instanceof JoinerAction.Begin) {
             log().info("This node begins the cluster; others join it");
-            listener.waits("it is beginning the cluster");
             join(self);
-        } else if (step instanceof Step.Join running) {
-            listener.waits("it is joining through " + running.address() + ". The members must be able to reach it at "
-                    + textOf(self) + ", and a majority of them must be running to remove unreachable ones");
-            join(addressOf(running.address()));
-        } else if (step instanceof Step.Reject reject) {
-            isOver = true;
-            listener.rejected(reject.message());
+        } else if (action instanceof JoinerAction.Join join) {
+            join(addressOf(join.address()));
+        } else if (action instanceof JoinerAction.SlowDown) {
+            timers.startTimerWithFixedDelay(Tick.INSTANCE, Duration.ofNanos(Joiner.TICK_AS_MEMBER));
+        } else if (action instanceof JoinerAction.Exit exit) {
+            exit(exit);
+        } else {
+            throw Invariant.broken("an unknown action: %s", action);
         }
     }
 
-    private Optional<String> silentRegions() {
-        var silent = search.waitsForOtherRegions() && !search.isToForce()
-                ? new Regions(view.current()).silentRegions(node, election.nodesOfSameCluster())
-                : Set.<String>of();
-        return silent.isEmpty()
-                ? Optional.empty()
-                : Optional.of("no node of region " + String.join(" or ", silent) + " responds, and that region may have"
-                        + " replaced this cluster by a failover. Restore the connection to it. If you are sure that it has"
-                        + " not, restart this region's nodes with -D aitta.node.wait-for-other-regions=off");
+    private void exit(JoinerAction.Exit exit) {
+        if (exit instanceof JoinerAction.Stop stop) {
+            listener.rejected(stop.message());
+        } else if (exit instanceof JoinerAction.StopAsUnreachable unreachable) {
+            listener.unreachableFrom(unreachable.seed());
+        } else if (exit instanceof JoinerAction.RestartToForce) {
+            listener.mayForce();
+        } else if (exit instanceof JoinerAction.RestartToForget) {
+            listener.mustForgetCluster();
+        } else if (exit instanceof JoinerAction.RestartToMerge merge) {
+            log().warn(
+                            "{} other nodes, {} among them, formed the cluster too; this node restarts and joins them",
+                            merge.members(),
+                            merge.address());
+            listener.mustRestart();
+        } else {
+            throw Invariant.broken("an unknown exit: %s", exit);
+        }
     }
 
     private void join(Address address) {
-        lastJoined = now();
         cluster.manager().tell(new JoinSeedNodes(List.of(address)));
     }
 
-    // ---- as a member --------------------------------------------------------------------------------------------
-
-    private boolean isMember() {
-        return PRESENT.contains(cluster.selfMember().status());
-    }
-
-    /**
-     * Whether most nodes of the topology are members of this Pekko cluster. If so, no larger one can exist elsewhere.
-     */
-    private boolean hasMajority() {
-        var topology = view.current();
-        if (topology.epoch().equals(Epoch.ZERO)) {
-            return false;
-        }
-        var missing = idsOf(topology);
-        int all = missing.size();
-        members().values().stream()
-                .filter(ClusterMembers::isNode)
-                .map(ClusterMembers::nodeOf)
-                .forEach(missing::remove);
-        return 2 * missing.size() < all;
-    }
-
-    /**
-     * The addresses at which nodes of a replaced cluster may still run. This node must contact them, because nodes that
-     * have the majority of their own cluster do not look for another one.
-     */
-    private Set<String> formerAddresses() {
-        var addresses = view.current().removed().stream()
-                .map(RemovedNodeRecord::getClusterEndpoint)
-                .filter(address -> !address.isEmpty())
-                .collect(Collectors.toCollection(HashSet::new));
-        addresses.addAll(survivorAddresses());
-        addresses.removeAll(members().keySet());
-        return addresses;
-    }
-
-    private Map<String, Member> members() {
-        var members = new HashMap<String, Member>();
-        cluster.state().getMembers().forEach(member -> members.put(textOf(member.address()), member));
-        return members;
-    }
-
-    private static String oldestOf(Map<String, Member> members) {
-        return textOf(members.values().stream()
-                .min(Member.ageOrdering())
-                .orElseThrow()
-                .address());
-    }
-
-    private String clusterId() {
-        String known = view.current().clusterId();
-        return known.isEmpty() ? remembered : known;
-    }
-
-    private void joinIfBetter(Announcement other) {
-        var members = members();
-        var here = new HashSet<>(members.keySet());
-        if (clusterId().isEmpty()) {
-            // Do not count unreachable members as being here. Such a member may have restarted elsewhere. It would not
-            // join this node, which knows no cluster id, so its former process would stay in the member list for ever.
-            cluster.state().getUnreachable().forEach(member -> here.remove(textOf(member.address())));
-        }
-        boolean isElsewhere = other.members() > 0 && !here.contains(other.address()) && !here.contains(other.oldest());
-        if (isElsewhere
-                && !hasMajority()
-                && !isRemovedByThisSide(other, members)
-                && SeedElection.isBetter(other, clusterId(), members.size(), oldestOf(members))) {
-            isOver = true;
-            log().warn(
-                            "{} other nodes, {} among them, formed the cluster too; this node restarts and joins them",
-                            other.members(),
-                            other.address());
-            listener.mustRestart();
-        }
-    }
-
-    /**
-     * Whether this side of a network partition has removed the other side, which must then be the one to rejoin even if
-     * it has more members. That is so if this side has the quorum, the other side still lists members of this side, and
-     * the cluster has distant nodes ({@link Regions#distantNodes}), which do not count for a quorum.
-     */
-    private boolean isRemovedByThisSide(Announcement other, Map<String, Member> members) {
-        var topology = view.current();
-        Set<NodeId> here = members.values().stream()
-                .filter(ClusterMembers::isNode)
-                .map(ClusterMembers::nodeOf)
-                .collect(Collectors.toSet());
-        return !new Regions(topology).distantNodes().isEmpty()
-                && other.members() + here.size() > topology.nodes().size()
-                && DowningRule.hasQuorum(here, idsOf(topology), topology);
-    }
-
-    // ---- between nodes ------------------------------------------------------------------------------------------
-
-    private void askAll() {
-        lastAsked = now();
-        lastVote = election.vote();
-        var members = members();
-        election.contactsWith(search.calls().addressToJoin()).stream()
-                .filter(address -> !members.containsKey(address))
-                .forEach(address -> tell(address, true));
-        if (now() - lastProbed >= PROBE_AGAIN_NANOS) {
-            lastProbed = now();
-            election.silent(now()).stream()
-                    .filter(address -> !members.containsKey(address))
-                    .forEach(this::probe);
-        }
-    }
-
     private void probe(String address) {
-        if (probing.add(address)) {
-            getContext()
-                    .pipeToSelf(
-                            search.probe().probe(address), (result, failure) -> new Probed(address, result, failure));
-        }
-    }
-
-    private void tell(String address, boolean request) {
-        // Do not tell a survivor of a failover yet that its cluster was replaced, because it would stop. When it
-        // responds, onGreeting() sends it the new topology first.
-        tell(address, request, !survivorAddresses().contains(address));
-    }
-
-    private void tell(String address, boolean request, boolean withFormerClusters) {
-        Announcement announcement;
-        if (isRemoved.getAsBoolean()) {
-            // A removed node stays silent. Its stale member list is larger than the real one, so starting nodes would
-            // prefer it.
-            return;
-        } else if (isMember()) {
-            var members = members();
-            announcement = election.announcementFor(address, now(), clusterId(), members.size(), oldestOf(members));
-        } else if (hasJoined) {
-            // This node is leaving. Others cannot join it, and it will not bootstrap a cluster.
-            return;
-        } else {
-            announcement = election.announcementFor(address, now());
-        }
-        send(
-                address,
-                new Greeting(
-                        announcement,
-                        request,
-                        ClusterMembers.replicationPortOf(cluster.selfMember()),
-                        view.current().knownClusterVersion(),
-                        Release.CURRENT.maxVersion(),
-                        listener.hasData(),
-                        withFormerClusters ? view.current().formerClusterIds() : List.of()));
+        getContext()
+                .pipeToSelf(search.probe().probe(address), (result, failure) -> new Probed(address, result, failure));
     }
 
     private void send(String address, Message message) {

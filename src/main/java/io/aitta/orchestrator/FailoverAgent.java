@@ -8,6 +8,7 @@ import io.aitta.partition.replica.RunningReplicas;
 import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.membership.Succession;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -133,21 +134,13 @@ public final class FailoverAgent {
      * @return whether the node moves to a new cluster, by this call or an earlier one
      */
     public synchronized boolean adopt(Topology successor) {
-        boolean isListed = successor
-                .node(self)
-                .filter(node -> node.incarnation().equals(incarnation))
-                .isPresent();
-        if (successorId.isEmpty()
-                && isListed
-                && successor.formerClusterIds().contains(topology.get().clusterId())) {
+        String own = topology.get().clusterId();
+        if (successorId.isEmpty() && new Succession(successor).admits(self, incarnation, own)) {
             file.storeSuccessor(successor);
             successorId = successor.clusterId();
             // If the lost region returns now, it must get no vote and no acknowledgement from this node.
             replicas.replicas().suspend();
-            LOG.warn(
-                    "Failover: this node moves from cluster {} to cluster {}",
-                    topology.get().clusterId(),
-                    successorId);
+            LOG.warn("Failover: this node moves from cluster {} to cluster {}", own, successorId);
             restart.run();
         }
         return !successorId.isEmpty();

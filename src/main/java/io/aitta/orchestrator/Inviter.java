@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.config.CborMessage;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
+import io.aitta.topology.membership.IncomingCalls;
 import io.aitta.topology.membership.SeedElection.Port;
 import java.time.Duration;
 import java.util.HashSet;
@@ -28,18 +29,18 @@ import org.apache.pekko.cluster.typed.Cluster;
 public final class Inviter extends AbstractBehavior<Inviter.Message> {
     public static final String NAME = "inviter";
 
+    /** Short enough that two invitations arrive while a new node listens for them ({@link IncomingCalls}). */
     static final Duration INTERVAL = Duration.ofMillis(400);
 
     public sealed interface Message {}
 
-    /**
-     * Tells the process at the address of an absent node which cluster expects it.
-     *
-     * @param address HOST:PORT of the sender's cluster port
-     * @param hasMajority whether the sender reaches most nodes of its cluster, which can therefore serve clients
-     */
+    /** An {@link IncomingCalls.Invitation} between nodes. This record's name and components are on the wire. */
     record Invitation(NodeId invited, NodeId sender, String address, String clusterId, boolean hasMajority)
-            implements Message, CborMessage {}
+            implements Message, CborMessage {
+        IncomingCalls.Invitation content() {
+            return new IncomingCalls.Invitation(invited, sender, address, clusterId, hasMajority);
+        }
+    }
 
     private enum Tick implements Message {
         INSTANCE
@@ -78,7 +79,7 @@ public final class Inviter extends AbstractBehavior<Inviter.Message> {
     public Receive<Message> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Invitation.class, invitation -> {
-                    parts.calls().invited(invitation);
+                    parts.calls().invited(invitation.content());
                     return this;
                 })
                 .onMessage(Tick.class, tick -> onTick())

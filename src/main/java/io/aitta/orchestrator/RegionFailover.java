@@ -54,7 +54,7 @@ import org.slf4j.LoggerFactory;
  *
  * Of two concurrent requests only one succeeds, because both go first to the survivor with the lowest id, which adopts
  * only one new cluster. A survivor that misses the message learns of the new cluster from its nodes
- * ({@link ClusterJoiner}). From the restart on, everything proceeds as after {@code --force-new-cluster}: the
+ * ({@code Succession}). From the restart on, everything proceeds as after {@code --force-new-cluster}: the
  * orchestrator recovers the partitions, and the new cluster id fences the lost nodes.
  *
  * @param isLinked whether the replication connections to a node work, even if the node is not a member of the cluster

@@ -17,10 +17,11 @@
  * <h2>Where things are decided</h2>
  *
  * <ul>
+ *   <li>Whether a node begins, joins, forces or leaves a cluster: {@code Joiner}, which {@code ClusterJoiner} runs.
  *   <li>What a node does when a cluster that it does not know calls it: {@code IncomingCalls}. {@code Inviter} makes the calls.
  *   <li>Whether a node may start at a new address: {@code RememberedAddresses}.
  *   <li>Whether a node's release fits the cluster version: {@code Release}. The check is made for the data directory
- *       ({@code ClusterVersionFile}), before joining ({@code ClusterJoiner}), on registration ({@code NodeRules}), for
+ *       ({@code ClusterVersionFile}), before joining ({@code JoinerGreeting}), on registration ({@code NodeRules}), for
  *       each topology ({@code TopologyView}) and for each peer ({@code PeerConnections}).
  * </ul>
  */

@@ -45,6 +45,7 @@ final class SoakSimulators implements AutoCloseable {
             new Simulator("storage.rocksdb.RowCacheTest", "readersAndRocksDbAgreeWithAModel"),
             new Simulator("storage.journal.SegmentFaultsTest", "theLogAgreesWithItsModelForManySeeds"),
             new Simulator("topology.membership.SeedElectionTest", "oneClusterFormsForAnyStartOrderAndDelays"),
+            new Simulator("topology.membership.JoinerSimulationTest", "*"),
             new Simulator("storage.rocksdb.ApplyPropertyTest", "*"),
             new Simulator("kv.SemanticsPropertyTest", "*"),
             new Simulator("topology.balancer.PlannerPropertyTest", "*"));

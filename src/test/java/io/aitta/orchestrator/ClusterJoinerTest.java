@@ -11,6 +11,7 @@ import io.aitta.health.ClusterMembers;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.membership.IncomingCalls;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.SeedElection.Announcement;
 import java.net.InetAddress;

@@ -1,10 +1,7 @@
-package io.aitta.orchestrator;
+package io.aitta.topology.membership;
 
 import io.aitta.common.NodeId;
-import io.aitta.config.NodeSettings;
-import io.aitta.orchestrator.Inviter.Invitation;
 import io.aitta.topology.Topology;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
@@ -18,7 +15,7 @@ import java.util.function.Supplier;
  * <table>
  *   <caption>What a call causes</caption>
  *   <tr><th>this node</th><th>effect</th></tr>
- *   <tr><td>has no cluster</td><td>it bootstraps none, and joins the caller's if it can ({@link ClusterJoiner})</td></tr>
+ *   <tr><td>has no cluster</td><td>it bootstraps none, and joins the caller's if it can ({@link Joiner})</td></tr>
  *   <tr><td>is the only node of its cluster</td><td>it is not ready; see also {@link #reasonToStop}</td></tr>
  *   <tr><td>has a cluster of any size</td><td>{@code aitta check} reports the {@link #conflict}</td></tr>
  * </table>
@@ -29,12 +26,15 @@ import java.util.function.Supplier;
 public final class IncomingCalls {
     /**
      * How long the cluster port must be open before the node may conclude that no cluster is calling it. That is time
-     * for two {@link Inviter#INTERVAL}s and a handshake.
+     * for two invitations and a handshake. In nanoseconds.
      */
-    static final Duration LISTEN = Duration.ofSeconds(1);
+    static final long LISTEN = 1_000_000_000L;
 
-    /** How long a call has an effect after it was received. Callers repeat their calls at least every two seconds. */
-    static final Duration VALIDITY = Duration.ofSeconds(5);
+    /**
+     * How long a call has an effect after it was received, in nanoseconds. Callers repeat their calls at least every
+     * two seconds.
+     */
+    static final long VALIDITY = 5_000_000_000L;
 
     /** What stays the same when this node loses its disk, and so tells whether a call is meant for it. */
     public enum Identity {
@@ -44,10 +44,25 @@ public final class IncomingCalls {
         ADDRESS,
         ADDRESS_AND_ID;
 
-        public static Identity of(NodeSettings settings) {
-            return settings.clusterPort() == 0 ? NONE : settings.id().isEmpty() ? ADDRESS : ADDRESS_AND_ID;
+        public static Identity of(boolean hasFixedPort, boolean hasConfiguredId) {
+            return !hasFixedPort ? NONE : hasConfiguredId ? ADDRESS_AND_ID : ADDRESS;
         }
     }
+
+    /**
+     * Tells the process at the address of an absent node which cluster expects it.
+     *
+     * @param address HOST:PORT of the sender's cluster port
+     * @param hasMajority whether the sender reaches most nodes of its cluster, which can therefore serve clients
+     */
+    public record Invitation(NodeId invited, NodeId sender, String address, String clusterId, boolean hasMajority) {}
+
+    /** What the calls mean for the {@link Joiner} at one point in time. See the methods of the same names. */
+    public record Verdict(
+            Optional<String> addressToJoin,
+            Optional<String> reasonNotToBegin,
+            Optional<String> conflict,
+            Optional<String> reasonToStop) {}
 
     /**
      * @param address the caller's host, with its cluster port if there is an invitation
@@ -77,7 +92,7 @@ public final class IncomingCalls {
      * @param remembered the id of the cluster in the data directory; empty for none
      * @param topology the newest topology that this node knows
      * @param members the number of members in this node's Pekko cluster
-     * @param nanos a monotonic clock
+     * @param nanos a monotonic clock, which may be virtual
      */
     public IncomingCalls(
             NodeId self,
@@ -95,7 +110,7 @@ public final class IncomingCalls {
         listeningSinceNanos = nanos.getAsLong();
     }
 
-    void invited(Invitation invitation) {
+    public void invited(Invitation invitation) {
         var call = new Call(invitation.sender(), invitation.address(), Optional.of(invitation), nanos.getAsLong());
         if (isMeantForThisNode(invitation.invited()) && counts(call)) {
             lastInvitation = Optional.of(call);
@@ -117,7 +132,7 @@ public final class IncomingCalls {
     /** Whether a call is recent, and comes from a cluster that this node does not know now. */
     private boolean counts(Call call) {
         var known = topology.get();
-        if (nanos.getAsLong() - call.atNanos() > VALIDITY.toNanos()) {
+        if (nanos.getAsLong() - call.atNanos() > VALIDITY) {
             return false;
         }
         if (call.invitation().isPresent()) {
@@ -145,6 +160,10 @@ public final class IncomingCalls {
         return lastInvitation.filter(this::counts).or(() -> lastConnection.filter(this::counts));
     }
 
+    public Verdict verdict() {
+        return new Verdict(addressToJoin(), reasonNotToBegin(), conflict(), reasonToStop());
+    }
+
     /** HOST:PORT of the cluster port through which a node without a cluster can join the one that calls it. */
     Optional<String> addressToJoin() {
         return clusterId().isEmpty() ? lastInvitation.filter(this::counts).map(Call::address) : Optional.empty();
@@ -160,7 +179,7 @@ public final class IncomingCalls {
                             ? "It joins that cluster as soon as possible, unless its --seeds name only other nodes"
                             : "To rejoin, restart it with that node's cluster address in --seeds"));
         }
-        boolean isListening = identity != Identity.NONE && nanos.getAsLong() - listeningSinceNanos < LISTEN.toNanos();
+        boolean isListening = identity != Identity.NONE && nanos.getAsLong() - listeningSinceNanos < LISTEN;
         return isListening ? Optional.of("it checks that no existing cluster knows it") : Optional.empty();
     }
 

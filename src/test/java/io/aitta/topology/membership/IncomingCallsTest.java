@@ -1,13 +1,13 @@
-package io.aitta.orchestrator;
+package io.aitta.topology.membership;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.IncomingCalls.Identity;
-import io.aitta.orchestrator.Inviter.Invitation;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
+import io.aitta.topology.membership.IncomingCalls.Identity;
+import io.aitta.topology.membership.IncomingCalls.Invitation;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -28,7 +28,7 @@ class IncomingCallsTest {
 
     private IncomingCalls started(Identity identity) {
         var calls = justStarted(identity);
-        nanos += IncomingCalls.LISTEN.toNanos();
+        nanos += IncomingCalls.LISTEN;
         return calls;
     }
 
@@ -60,13 +60,13 @@ class IncomingCallsTest {
     }
 
     @Test
-    void anEmptyNodeThatAnOlderReleaseDialsWaitsUntilTheCallsEnd() {
+    void anEmptyNodeThatIsOnlyDialedWaitsUntilTheCallsEnd() {
         var calls = started(Identity.ADDRESS_AND_ID);
         calls.dialed(N2, "b", N1);
         assertThat(calls.reasonNotToBegin()).get().asString().contains("node n2 at b,", "--seeds");
         assertThat(calls.addressToJoin()).isEmpty();
 
-        nanos += IncomingCalls.VALIDITY.toNanos() + 1;
+        nanos += IncomingCalls.VALIDITY + 1;
         assertThat(calls.reasonNotToBegin()).isEmpty();
     }
 

@@ -1,0 +1,49 @@
+package io.aitta.topology.membership;
+
+import io.aitta.topology.Regions;
+import io.aitta.topology.membership.SeedElection.Announcement;
+import java.util.HashSet;
+
+/**
+ * Decides which part gives way when two parts of one cluster run separately. Running clusters cannot be merged, so the
+ * members of one part restart and join the other part. A part that has most of the topology's nodes never gives way.
+ */
+final class MergeRule {
+    private MergeRule() {}
+
+    /**
+     * Whether a member must restart, in order to join the sender of {@code other}.
+     *
+     * @param cluster the id of the member's cluster; empty if it is not bootstrapped yet
+     */
+    static boolean mustJoin(Announcement other, String cluster, Situation situation) {
+        var members = situation.members();
+        return isElsewhere(other, cluster, members)
+                && !situation.hasMajority()
+                && !isRemovedByThisSide(other, situation)
+                && SeedElection.isBetter(other, cluster, members.count(), members.oldest());
+    }
+
+    private static boolean isElsewhere(Announcement other, String cluster, Members members) {
+        var here = new HashSet<>(members.addresses());
+        if (cluster.isEmpty()) {
+            // Do not count unreachable members as being here. Such a member may have restarted elsewhere. It would not
+            // join this node, which knows no cluster id, so its former process would stay in the member list for ever.
+            here.removeAll(members.unreachable());
+        }
+        return other.members() > 0 && !here.contains(other.address()) && !here.contains(other.oldest());
+    }
+
+    /**
+     * Whether this side of a network partition has removed the other side, which must then be the one to rejoin even if
+     * it has more members. That is so if this side has the quorum, the other side still lists members of this side, and
+     * the cluster has distant nodes ({@link Regions#distantNodes}), which do not count for a quorum.
+     */
+    private static boolean isRemovedByThisSide(Announcement other, Situation situation) {
+        var topology = situation.topology();
+        var here = situation.members().nodes();
+        return !new Regions(topology).distantNodes().isEmpty()
+                && other.members() + here.size() > topology.nodes().size()
+                && DowningRule.hasQuorum(here, Situation.nodesOf(topology), topology);
+    }
+}
